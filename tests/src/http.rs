@@ -3,12 +3,14 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use serde_json::Value;
+
+use crate::process::{PATIENCE, PAUSE};
 
 /// A user of a server that wants to know who asks.
 #[derive(Clone)]
@@ -41,11 +43,27 @@ impl User {
         }
     }
 
-    /// As [`ask`].
+    /// As [`ask`], but retries on 429, as Kubernetes clients do. An API server answers 429 while it rebuilds the cache
+    /// of a kind, which it does after each start and each change of a definition.
     ///
     /// # Errors
     /// As [`ask`].
     pub fn ask(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<(u16, Value), String> {
+        let end = Instant::now() + PATIENCE;
+        loop {
+            match self.ask_once(method, path, body) {
+                Ok((429, _)) if Instant::now() < end => std::thread::sleep(5 * PAUSE),
+                answer => return answer,
+            }
+        }
+    }
+
+    fn ask_once(
         &self,
         method: &str,
         path: &str,
