@@ -343,6 +343,11 @@ impl Desk {
         let (space, now) = (on.space(), on.clock.now());
         match request {
             Request::Assign(ask) => {
+                if space.config().cooldown_seconds > 0
+                    && !spec.has_room_to_rest(ask, on.store.capabilities().max_object_bytes)
+                {
+                    return Err(Refused::RecordFull(self.node.clone()).into());
+                }
                 let has_windows = space.has_windows(&self.node);
                 let usable = space.usable(&self.node, ask, &spec.blocks, has_windows);
                 let lack = match spec.assign(ask, &usable, now) {

@@ -1,9 +1,14 @@
 //! What a holder's record says, and what a request makes of it.
 
+use std::collections::BTreeMap;
+
 use super::space::Loan;
 use super::{Assign, Refused, Release, index};
 use crate::api::{Allocation, Cooling, HeldBlock, IPHolderSpec, Lent, Timestamp};
 use crate::net::{Family, Ip, Occupancy, RangeSet};
+
+/// The longest entry of one address in a record, without handle and attributes.
+const ENTRY_BYTES: usize = 100;
 
 /// What no block of the record can give.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,6 +127,23 @@ impl IPHolderSpec {
             self.freed.extend(&ips);
         }
         Ok(ips)
+    }
+
+    /// Whether the record stays within `limit` bytes if this request is served and any of its addresses are released
+    /// afterwards. A resting address can be larger than a held one, and a release must not fail for lack of room.
+    pub(super) fn has_room_to_rest(&self, ask: &Assign, limit: usize) -> bool {
+        let rests = |handle: &str, count: usize| count * (ENTRY_BYTES + json_bytes(handle));
+        let holds = |handle: &str, count: usize, attributes: &BTreeMap<String, String>| {
+            let texts = attributes.iter().flat_map(|(name, value)| [name, value]);
+            rests(handle, count) + texts.map(|text| json_bytes(text)).sum::<usize>()
+        };
+        let held = self.allocations.iter();
+        let held = held.map(|(handle, a)| holds(handle, a.ips.len(), &a.attributes));
+        let resting = self.cooling.iter().map(|rest| rests(&rest.handle, 1));
+        let count = ask.ips.len() + ask.counts.iter().sum::<usize>();
+        let bytes = held.chain(resting).sum::<usize>() + holds(&ask.handle, count, &ask.attributes);
+        // The last quarter is for metadata, blocks, loans and free addresses.
+        self.allocations.contains_key(&ask.handle) || bytes <= limit / 4 * 3
     }
 
     /// Gives everything back; returns how many addresses that were.
@@ -285,4 +307,10 @@ fn is_answer(held: &Allocation, ask: &Assign) -> bool {
     others.for_each(|ip| counts[index(ip.family())] += 1);
     let all_named = ask.ips.iter().all(|ip| held.ips.contains(ip));
     all_named && counts == ask.counts && held.attributes == ask.attributes
+}
+
+/// An upper bound for a text in JSON, with its quotes and separator. Kubernetes escapes more than JSON asks for.
+fn json_bytes(text: &str) -> usize {
+    let is_escaped = |c: &char| c.is_control() || "\"\\<>&\u{2028}\u{2029}".contains(*c);
+    3 + text.len() + 5 * text.chars().filter(is_escaped).count()
 }

@@ -54,7 +54,8 @@ pub enum Refused {
     },
     /// The record of the node cannot take more.
     #[error(
-        "the record of node {0} has no room for more; release addresses, or give fewer attributes"
+        "the record of node {0} has no room for more; release addresses, wait until released ones have rested, or use shorter handles and \
+         fewer attributes"
     )]
     RecordFull(String),
     /// The store did not do it, or it is not known whether it did. The same request can be made again.

@@ -65,10 +65,9 @@ pub enum Problem {
         cidr: IpRange,
     },
     /// The node of a record is deleted.
-
     #[error(
-        "node {node} is deleted, and still has {count} addresses and {blocks} blocks; `ipledger ipam release --node \
-         {node}` gives back what nobody has who lives"
+        "node {node} is deleted, and still has {count} addresses and {blocks} blocks; `ipledger who {node}` names their \
+         workloads, and `ipledger ipam release --node {node}` gives everything back once none of those lives"
     )]
     NodeGone {
         /// The node.

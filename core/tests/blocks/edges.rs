@@ -289,3 +289,44 @@ async fn a_node_with_windows_keeps_four_addresses_of_each_block_for_its_system()
     })
     .await;
 }
+
+#[tokio::test]
+async fn small_or_reserved_blocks_do_not_use_up_the_quota_of_a_request_that_a_free_block_can_serve()
+{
+    for free in 0..4 {
+        with(&[("10.1.0.0/28", 31), ("10.0.0.0/28", 30)], async |w| {
+            w.configure(|config| config.spec.max_blocks_per_host = 1)
+                .await;
+            let mut firsts = vec!["10.0.0.0", "10.0.0.4", "10.0.0.8", "10.0.0.12"];
+            let first = firsts.remove(free);
+            w.reserve(&firsts).await;
+            let ips = w.assign("n1", ask("four", 4, 0)).await.unwrap();
+            assert_eq!(ips[0].to_string(), first);
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn a_full_record_has_room_for_all_of_its_addresses_to_rest() {
+    with(&[("10.0.0.0/22", 24)], async |w| {
+        w.configure(|config| config.spec.cooldown_seconds = 60)
+            .await;
+        let small = w.store.as_ref().clone().with_max_object_bytes(20_000);
+        let blocks = w.another_on(Arc::new(small)).await;
+        let mut held = Vec::new();
+        for handle in (0..20).map(|i| format!("{i:0>200}")) {
+            match blocks.ask("n1", Request::Assign(ask(&handle, 8, 0))).await {
+                Ok(_) => held.push(handle),
+                Err(refused) => assert_eq!(refused, Refused::RecordFull("n1".to_owned())),
+            }
+        }
+        assert!(held.len() > 4, "{held:?}");
+        for handle in held {
+            let (ip, stamp) = (None, None);
+            let release = Request::Release(Release { handle, ip, stamp });
+            blocks.ask("n1", release).await.unwrap();
+        }
+    })
+    .await;
+}

@@ -1,6 +1,7 @@
 //! `ipledger ipam routes`: which node each block is to be routed to.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::{HeldBlock, IPBlock, IPHolder, Key, Kind, Object};
@@ -13,10 +14,14 @@ use super::output::Terminal;
 /// A route: where to, and the node.
 type Route = (String, String);
 
-/// Prints the routes that there are and then each change, in the words of `ip route`, until it is stopped.
+/// The pause between two attempts to reach a server that is away.
+const RETRY: Duration = Duration::from_millis(500);
+
+/// Prints the routes that there are and then each change, in the words of `ip route`, until it is stopped. It outlasts
+/// restarts of the server, because only this process knows which routes it has to take back.
 ///
 /// # Errors
-/// The server cannot be reached or refuses.
+/// The server refuses, or cannot be reached at the start.
 pub(super) async fn follow(client: &Client, terminal: &mut Terminal) -> Result<(), CliError> {
     let seen = |kind| {
         let follower = Follower::new(client.clone(), kind, Scope::default());
@@ -27,8 +32,20 @@ pub(super) async fn follow(client: &Client, terminal: &mut Terminal) -> Result<(
     };
     let mut all = stream::select(seen(Kind::IPBlock), seen(Kind::IPHolder));
     let mut known = Known::default();
+    let (mut has_begun, mut is_away) = (false, false);
     while let Some((kind, seen)) = all.next().await {
-        for (verb, (cidr, node)) in known.take(kind, seen?)? {
+        let seen = match seen {
+            Err(e) if has_begun && e.is_retryable() => {
+                if !std::mem::replace(&mut is_away, true) {
+                    terminal.warn(&format!("the routes stay until the server is back: {e}"));
+                }
+                tokio::time::sleep(RETRY).await;
+                continue;
+            }
+            seen => seen?,
+        };
+        (has_begun, is_away) = (true, false);
+        for (verb, (cidr, node)) in known.take(kind, seen)? {
             terminal.line(&format!("{verb} {cidr} {node}"))?;
         }
     }

@@ -94,26 +94,16 @@ impl Space {
             !spec.is_unused(block) || usable() != RangeSet::new()
         };
         let own = spec.own_of(family).filter(is_useful).count();
-        let is_at_cap = own as u64 >= self.config.max_blocks_per_host;
+        let room = self.config.max_blocks_per_host.saturating_sub(own as u64);
         let is_new = |cidr: IpRange| {
             let names = |block: &HeldBlock| block.cidr == cidr;
             let leaving = spec.leaving.values();
             !spec.blocks.iter().chain(leaving).any(names) && !tried.blocks.contains(&cidr)
         };
-        if !is_at_cap {
-            for (name, pool) in &pools {
-                let cidr = match lack {
-                    Lack::Ip(ip) => pool.block_of(ip).filter(|cidr| {
-                        let taken = self.over(*cidr).next();
-                        taken.is_none_or(|(_, block)| block.holder == node)
-                    }),
-                    Lack::Count(..) => self.next_block(pool, node, &is_new),
-                };
-                if let Some(cidr) = cidr.filter(|cidr| is_new(*cidr)) {
-                    let pool = pool.reference(name);
-                    return Ok(Source::Block(Candidate { cidr, pool }));
-                }
-            }
+        if room > 0
+            && let Some(candidate) = self.candidate(&pools, node, lack, room, &is_new)
+        {
+            return Ok(Source::Block(candidate));
         }
         if !self.config.strict_affinity && !tried.has_asked(family) {
             let in_vain = &tried.lenders[index(family)];
@@ -158,9 +148,45 @@ impl Space {
             true => ", and strictAffinity forbids to borrow from other nodes",
             false => ", and no other node has an address to lend",
         };
-        why += "; add a pool, or release addresses";
+        why += match room {
+            0 => "; raise maxBlocksPerHost in the IPAMConfig, or release addresses",
+            _ => "; add a pool, or release addresses",
+        };
         let node = node.to_owned();
         Err(Refused::Exhausted { family, node, why })
+    }
+
+    /// The next block of a node that may take `room` more.
+    fn candidate(
+        &self,
+        pools: &[(&String, &Pool)],
+        node: &str,
+        lack: Lack,
+        room: u64,
+        is_new: &impl Fn(IpRange) -> bool,
+    ) -> Option<Candidate> {
+        let with_at_least = |least: u128| {
+            let fits =
+                |cidr: IpRange| is_new(cidr) && cidr.size() - self.reserved_in(cidr) >= least;
+            let mut pools = pools.iter().filter(|(_, pool)| pool.step >= least);
+            pools.find_map(|(name, pool)| {
+                let cidr = match lack {
+                    Lack::Ip(ip) => pool.block_of(ip).filter(|cidr| {
+                        let taken = self.over(*cidr).next();
+                        fits(*cidr) && taken.is_none_or(|(_, block)| block.holder == node)
+                    }),
+                    Lack::Count(..) => self.next_block(pool, node, &fits),
+                }?;
+                let pool = pool.reference(name);
+                Some(Candidate { cidr, pool })
+            })
+        };
+        // Small or mostly reserved blocks come last if they would use up the quota before the request is served.
+        let share = match lack {
+            Lack::Count(_, count) => (count as u128).div_ceil(room.into()),
+            Lack::Ip(_) => 1,
+        };
+        with_at_least(share).or_else(|| with_at_least(1))
     }
 
     /// The pools that may serve a request, the preferred one first.

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
-use ipledger_core::api::{IPHolder, Kind, Object, Timestamp};
+use ipledger_core::api::{Kind, Object, Timestamp};
 use ipledger_core::store::rules::{self, Birth};
 
 use crate::cli::exit::CliError;
@@ -66,21 +66,6 @@ pub(super) fn read(path: &Path) -> Result<Vec<Object>, CliError> {
         }
         if metadata.is_deleting() && metadata.finalizers.is_empty() {
             continue;
-        }
-
-        match object.kind {
-            // Nodes take new ones.
-            Kind::IPBlock => continue,
-            Kind::IPHolder => {
-                let holds = |holder: IPHolder| !holder.spec.allocations.is_empty();
-                if IPHolder::from_object(&object).is_ok_and(holds) {
-                    let reason = "addresses of blocks cannot be moved yet; release what this node holds \
-                                  (`ipledger who NODE`, `ipledger ipam release`), and export again";
-                    return Err(refuse(line, reason));
-                }
-                continue;
-            }
-            _ => {}
         }
         check_form(&object).map_err(|reason| refuse(line, &reason))?;
 

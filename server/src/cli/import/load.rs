@@ -23,6 +23,14 @@ use super::remap::{Uids, given, observe};
 
 /// Writes that wait for the store at the same time.
 const AT_ONCE: usize = 256;
+/// Other objects refer to these by uid, so that they are created first, in this order.
+const NAMED_BY_UID: [Kind; 5] = [
+    Kind::IPAddressClaim,
+    Kind::Service,
+    Kind::Pod,
+    Kind::IPPool,
+    Kind::IPBlock,
+];
 
 /// Why objects cannot be loaded.
 #[derive(Debug, thiserror::Error)]
@@ -51,8 +59,6 @@ pub(super) enum LoadError {
 }
 
 /// Makes the store hold these objects. `progress` hears the number of those that are done.
-///
-/// Claims and Services come first, because the uids that they get are needed for the addresses.
 pub(super) async fn load(
     store: &dyn Store,
     objects: &[Object],
@@ -63,21 +69,20 @@ pub(super) async fn load(
     if let Some(key) = there.keys().find(|key| !wanted.contains_key(key)) {
         return Err(LoadError::Foreign { key: key.clone() });
     }
-    let is_named = |o: &&&Object| matches!(o.kind, Kind::IPAddressClaim | Kind::Service);
-    let missing = objects.iter().filter(|o| !there.contains_key(&o.key()));
-    let mut created = stream::iter(missing.filter(|o| is_named(&o)))
-        .map(|object| store.create(blank(object)))
-        .buffer_unordered(AT_ONCE);
-    let mut new = Vec::new();
-    while let Some(object) = created.try_next().await? {
-        new.push(object);
-    }
-    drop(created);
-    there.extend(new.into_iter().map(|object| (object.key(), object)));
     let mut uids = Uids::default();
-    for object in objects.iter().filter(|o| is_named(&o)) {
-        if let Some(new) = there.get(&object.key()) {
-            uids.add(&object.metadata.uid, &new.metadata.uid);
+    for kind in NAMED_BY_UID {
+        let mut named: Vec<&Object> = objects.iter().filter(|o| o.kind == kind).collect();
+        named.sort_by_key(|o| (o.metadata.creation_timestamp, &o.metadata.uid));
+        // Of two pools that overlap, the older one is used. It has to be the older one here, too.
+        let at_once = if kind == Kind::IPPool { 1 } else { AT_ONCE };
+        let missing = named.iter().filter(|o| !there.contains_key(&o.key()));
+        let created = stream::iter(missing).map(|object| store.create(blank(object, &uids)));
+        let created: Vec<Object> = created.buffer_unordered(at_once).try_collect().await?;
+        there.extend(created.into_iter().map(|object| (object.key(), object)));
+        for object in named {
+            if let Some(new) = there.get(&object.key()) {
+                uids.add(&object.metadata.uid, &new.metadata.uid);
+            }
         }
     }
     let uids = &uids;
@@ -138,11 +143,13 @@ fn verify(
 }
 
 /// What a create takes.
-fn blank(object: &Object) -> Object {
-    Object {
+fn blank(object: &Object, uids: &Uids) -> Object {
+    let mut object = Object {
         metadata: given(&object.metadata),
         ..object.clone()
-    }
+    };
+    uids.replace_in(&mut object);
+    object
 }
 
 /// A write that brings an object closer to what it should be.
@@ -159,11 +166,7 @@ async fn bring(
 ) -> Result<(), StoreError> {
     let mut current = match there {
         Some(object) => object,
-        None => {
-            let mut object = blank(wanted);
-            uids.replace_in(&mut object);
-            store.create(object).await?
-        }
+        None => store.create(blank(wanted, uids)).await?,
     };
     while let Some(write) = next(&current, wanted, uids)? {
         current = match write {

@@ -4,10 +4,10 @@
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-use ipledger_core::api::{Object, ObjectMeta};
+use ipledger_core::api::{Kind, Object, ObjectMeta};
 use serde_json::Value;
 
-/// The new uid of each claim and Service, by its old one.
+/// The new uid of each object that others refer to, by its old one.
 #[derive(Debug, Default)]
 pub(super) struct Uids(HashMap<String, String>);
 
@@ -29,17 +29,38 @@ impl Uids {
         for (part, reference) in [("spec", "claimRef"), ("status", "associatedTo")] {
             let part = object.fields.get_mut(part);
             let reference = part.and_then(|part| part.get_mut(reference));
-            // Of a foreign form, it is one uid all the same.
-            if let Some(Value::String(uid)) = reference.and_then(|r| r.get_mut("uid"))
-                && let Some(new) = self.0.get(uid)
-            {
-                new.clone_into(uid);
+            if let Some(reference) = reference {
+                self.replace_below(reference);
             }
         }
         for condition in conditions(object) {
             if let Some(Value::String(message)) = condition.get_mut("message") {
                 self.replace(message);
             }
+        }
+        // A block names its pool, and the record of a node its blocks and pods.
+        if matches!(object.kind, Kind::IPBlock | Kind::IPHolder)
+            && let Some(spec) = object.fields.get_mut("spec")
+        {
+            self.replace_below(spec);
+            if let Some(Value::Object(leaving)) = spec.get_mut("leaving") {
+                let renamed = |(uid, block)| (self.0.get(&uid).cloned().unwrap_or(uid), block);
+                *leaving = std::mem::take(leaving).into_iter().map(renamed).collect();
+            }
+        }
+    }
+
+    /// Replaces every field `uid` as a whole, whatever form it has.
+    fn replace_below(&self, value: &mut Value) {
+        if let Some(Value::String(uid)) = value.get_mut("uid")
+            && let Some(new) = self.0.get(uid)
+        {
+            new.clone_into(uid);
+        }
+        match value {
+            Value::Object(fields) => fields.values_mut().for_each(|v| self.replace_below(v)),
+            Value::Array(items) => items.iter_mut().for_each(|v| self.replace_below(v)),
+            _ => {}
         }
     }
 
