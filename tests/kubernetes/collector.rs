@@ -15,6 +15,8 @@ cases![Alone:
     what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his_addresses,
 ];
 
+const MIGRATING: &str = "ipam.local.sdn.cozystack.io/migrating";
+
 fn pod(cluster: &Cluster, name: &str, node: Option<&str>, status: &Value) {
     let mut pod = json!({"apiVersion": "v1", "kind": "Pod",
         "metadata": {"name": name, "namespace": TEAM},
@@ -163,6 +165,49 @@ async fn what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his
     });
     let released = collector.metric(r#"ipam_allocations_gc_reclamations{ippool="six",node="n1"} "#);
     assert_eq!(released.as_deref(), Some("1"));
+    assert!(collector.stop().success());
+
+    // All of this happens while no collector runs, so that the next one starts with empty caches.
+    let node = |name: &str, labels: Value| {
+        let metadata = json!({"name": name, "labels": labels});
+        cluster.create(&json!({"apiVersion": "v1", "kind": "Node", "metadata": metadata}));
+    };
+    let small = json!({"cidr": "10.10.0.0/24", "blockSize": 31, "mode": "Manual"});
+    cluster.create(&ipam("IPPool", "small", small));
+    node("moving", json!({MIGRATING: "true"}));
+    node("shrinking", json!({}));
+    for node in ["moving", "shrinking"] {
+        assign("six", node, &["--pool=small", "--ipv4=6"]);
+        let released = agent.cli(&["ipam", "release", "six", "--node", node]);
+        assert!(released.status.success(), "{released:?}");
+    }
+    let gone: Vec<String> = (0..8).map(|n| format!("gone-{n}")).collect();
+    for name in &gone {
+        node(name, json!({"gone": "soon"}));
+        assign("dead", name, &["--pool=small", "--attr=pod=dead", &team]);
+    }
+    assign(
+        "unknown",
+        &gone[0],
+        &["--pool=small", "--attr=type=appliance"],
+    );
+    delete(&cluster, &["node", "--selector=gone"]);
+    assign("other", "n1", &["--attr=pod=other", &team]);
+
+    let collector = Pod::of(&cluster, Name::Collector, Election::Lease("3s")).start();
+    let blocks = |node: &str| {
+        let all = cluster.items("ipblock").into_iter();
+        all.filter(|block| block["spec"]["holder"] == node).count()
+    };
+    until_held(&cluster, &gone[0], &["unknown"]);
+    eventually("the node that cannot be cleaned stops no other", || {
+        gone[1..].iter().all(|node| blocks(node) == 0)
+    });
+    eventually("empty blocks go, but for one", || blocks("shrinking") == 1);
+    assert_eq!(blocks("moving"), 3);
+    cluster.ctl(&["label", "node", "moving", &format!("{MIGRATING}-")]);
+    eventually("the migration is over", || blocks("moving") == 1);
+    assert_eq!(held(&cluster, "n1").unwrap(), ["other"]);
     assert!(collector.stop().success());
     cluster.assert_nothing_was_denied();
 }

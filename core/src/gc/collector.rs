@@ -66,6 +66,18 @@ struct State {
 
 impl State {
     fn observe(&mut self, change: &Change, space: &Space, now: Duration) -> Vec<Key> {
+        let mut keys = self.observe_records(change, space, now);
+        if EVIDENCE.contains(&change.key.kind) {
+            let (mut nodes, ips) = self.workloads.observe(change);
+            // It may run elsewhere, or its node may be gone.
+            nodes.extend(ips.iter().filter_map(|ip| space.holder_of(*ip).cloned()));
+            let nodes = nodes.iter().filter(|node| self.holders.contains_key(*node));
+            keys.extend(nodes.map(|node| Key::cluster(Kind::IPHolder, node)));
+        }
+        keys
+    }
+
+    fn observe_records(&mut self, change: &Change, space: &Space, now: Duration) -> Vec<Key> {
         let name = &change.key.name;
         match change.key.kind {
             Kind::IPHolder => {
@@ -92,15 +104,6 @@ impl State {
                     }
                     None => self.nodes.remove(name),
                 };
-            }
-            Kind::Pod | Kind::VirtualMachineInstance => {
-                let (mut nodes, ips) = self.workloads.observe(change);
-                // It may run elsewhere, or its node may be gone.
-                nodes.extend(ips.iter().filter_map(|ip| space.holder_of(*ip).cloned()));
-                let nodes = nodes.iter().filter(|node| self.holders.contains_key(*node));
-                return nodes
-                    .map(|node| Key::cluster(Kind::IPHolder, node))
-                    .collect();
             }
             Kind::IPAMConfig if name == "default" => {
                 let config = change.after::<IPAMConfigSpec>();
@@ -216,6 +219,20 @@ impl Collector {
         };
         let living = judge::living(holder, state.nodes.get(node), &state.workloads);
         living.cloned().collect()
+    }
+
+    /// The handles on a node that are no leaks, each with the reason.
+    pub fn kept(&self, node: &str) -> BTreeMap<String, String> {
+        let state = self.state();
+        let Some(holder) = state.holders.get(node) else {
+            return BTreeMap::new();
+        };
+        let all = holder.spec.allocations.iter();
+        all.filter_map(|(handle, allocation)| {
+            let why = judge::why_kept(holder, state.nodes.get(node), allocation, &state.workloads)?;
+            Some((handle.clone(), why.to_owned()))
+        })
+        .collect()
     }
 
     /// The nodes with addresses of which nobody tells what lives there. An address comes back only with such a node.

@@ -4,6 +4,7 @@ use super::patience::Node;
 use super::workloads::{Workload, Workloads};
 use crate::api::{Allocation, IPAMConfigSpec, IPHolder};
 use crate::net::Ip;
+use crate::store::rules::check_name;
 
 /// A virtual machine is away for so long when it is started again or moves.
 const VM_GRACE: Duration = Duration::from_secs(300);
@@ -47,10 +48,10 @@ impl Rule {
 /// What an allocation is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
-    /// Somebody who lives has it.
-    Lives,
-    /// Nobody can tell.
-    Held,
+    /// A living workload has it; how that is known.
+    Lives(&'static str),
+    /// Nobody can tell; why not.
+    Held(&'static str),
     /// It ends with its node.
     Tunnel,
     /// Nobody has it.
@@ -69,11 +70,11 @@ pub(super) fn leaks<'a>(
     let is_left = node.is_some()
         || judged
             .clone()
-            .any(|(.., v)| matches!(v, Verdict::Lives | Verdict::Held));
+            .any(|(.., v)| matches!(v, Verdict::Lives(_) | Verdict::Held(_)));
     judged.filter_map(move |(handle, allocation, verdict)| match verdict {
         Verdict::Leak(rule) => Some((handle, allocation, rule)),
         Verdict::Tunnel if !is_left => Some((handle, allocation, Rule::NodeGone)),
-        Verdict::Tunnel | Verdict::Lives | Verdict::Held => None,
+        Verdict::Tunnel | Verdict::Lives(_) | Verdict::Held(_) => None,
     })
 }
 
@@ -84,8 +85,23 @@ pub(super) fn living<'a>(
     workloads: &'a Workloads,
 ) -> impl Iterator<Item = &'a String> {
     let all = holder.spec.allocations.iter();
-    let live = all.filter(move |(_, a)| judge(holder, node, a, workloads) == Verdict::Lives);
+    let live =
+        all.filter(move |(_, a)| matches!(judge(holder, node, a, workloads), Verdict::Lives(_)));
     live.map(|(handle, _)| handle)
+}
+
+/// Why an allocation is no leak, for people; `None` if it is one.
+pub(super) fn why_kept(
+    holder: &IPHolder,
+    node: Option<&Node>,
+    allocation: &Allocation,
+    workloads: &Workloads,
+) -> Option<&'static str> {
+    match judge(holder, node, allocation, workloads) {
+        Verdict::Lives(why) | Verdict::Held(why) => Some(why),
+        Verdict::Tunnel => Some("a tunnel goes last, when its node is deleted"),
+        Verdict::Leak(_) => None,
+    }
 }
 
 fn judge(
@@ -97,37 +113,49 @@ fn judge(
     let name = &holder.metadata.name;
     let says = |name| allocation.attributes.get(name).map(String::as_str);
     let listed = node.and_then(|node| node.live.as_ref());
-    let lives = |ip: &Ip| workloads.shows(*ip) || listed.is_some_and(|live| live.ips.contains(ip));
+    let lives = |ip: &Ip| workloads.shows(*ip);
     let rule = match (says("type"), says("vm"), says("pod"), says("namespace")) {
         (Some("tunnel"), ..) => return Verdict::Tunnel,
         // Whatever shows the address has it, under whichever name and on whichever node.
-        _ if allocation.ips.iter().any(lives) => return Verdict::Lives,
+        _ if allocation.ips.iter().any(lives) => {
+            return Verdict::Lives(
+                "a workload shows the address, or the last list of a host names it",
+            );
+        }
         (None | Some("vm"), Some(vm), _, Some(namespace)) => match workloads.runs(namespace, vm) {
-            true => return Verdict::Lives,
+            true => return Verdict::Lives("its virtual machine runs"),
             false => Rule::VmGone,
         },
         (None | Some("pod"), None, Some(pod), Some(namespace)) => {
             let pod = workloads.pod(namespace, pod);
             match pod.is_some_and(|pod| is_owner(pod, says("uid"), name)) {
-                true => return Verdict::Lives,
+                true => return Verdict::Lives("its pod has not ended"),
                 false => Rule::PodGone,
             }
         }
         (Some("host"), ..) => Rule::NodeGone,
         _ if allocation.attributes.is_empty() => Rule::NodeGone,
-        // Nobody knows what this is for, or whose it is.
-        _ => return Verdict::Held,
+        _ => return Verdict::Held("its attributes name no pod, virtual machine, tunnel or host"),
     };
+    // No workload can have such a name, so that none is missing (rule unknown-is-not-gone).
+    let mut names = [says("vm").or(says("pod")), says("namespace")]
+        .into_iter()
+        .flatten();
+    if rule != Rule::NodeGone && names.any(|name| check_name(name).is_err()) {
+        return Verdict::Held("its attribute pod, vm or namespace is no valid name");
+    }
     if node.is_none() {
         return Verdict::Leak(Rule::NodeGone);
     }
     match rule {
         // Where nobody tells of others, that one is missing says nothing (rule unknown-is-not-gone).
         Rule::PodGone | Rule::VmGone if workloads.tells_of(name) => Verdict::Leak(rule),
+        // The interfaces of a host do not show the addresses of its guests.
+        Rule::VmGone => Verdict::Held("nobody reports the workloads of its node"),
         _ if listed.is_some_and(|live| live.covers(holder, allocation)) => {
             Verdict::Leak(Rule::NotListed)
         }
-        _ => Verdict::Held,
+        _ => Verdict::Held("its node exists, and no report of what lives there covers it"),
     }
 }
 

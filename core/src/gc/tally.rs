@@ -12,7 +12,7 @@ pub struct Tally {
     pub borrowed: u64,
     /// Blocks of the node.
     pub blocks: u64,
-    /// Addresses that nobody has who lives, and that are not released yet.
+    /// Addresses that no living workload has, and that are not released yet.
     pub candidates: u64,
     /// Addresses that were released because nobody had them.
     pub reclaimed: u64,

@@ -1,14 +1,16 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::live_list::LiveList;
 use crate::api::{
-    CONFIG_HASH, Key, Kind, NETWORK_STATUS, Pod, PodSpec, VM_NAME, VirtualMachineInstance,
-    VirtualMachineInstanceSpec,
+    CONFIG_HASH, Key, Kind, NETWORK_STATUS, Node, NodeSpec, Pod, PodSpec, VM_NAME,
+    VirtualMachineInstance, VirtualMachineInstanceSpec,
 };
 use crate::net::Ip;
 use crate::runtime::Change;
 
-/// The pods and virtual machines that run, with the little that says which addresses they have.
+/// Who lives, from all three sources: pods, virtual machines and the lists of hosts. Only the little is kept that says which
+/// addresses they have.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Workloads {
     all: BTreeMap<Key, Workload>,
@@ -21,7 +23,7 @@ pub(super) struct Workloads {
 }
 
 /// One that has not ended.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Workload {
     uid: String,
     /// Under which a static pod is known on its node.
@@ -36,53 +38,72 @@ pub(super) struct Workload {
 /// The phases in which nothing runs any more.
 const ENDED: [&str; 2] = ["Succeeded", "Failed"];
 
-impl Workload {
-    /// What there is to know of a pod; `None` if it has ended, and holds nothing any more.
-    fn of(pod: &Pod) -> Option<Workload> {
-        let status = pod.status.clone().unwrap_or_default();
+/// A source of truth about who lives.
+trait Evidence {
+    /// The workload that this object reports; `None` if that has ended, and holds nothing any more.
+    fn workload(&self) -> Option<Workload>;
+}
+
+impl Evidence for Pod {
+    fn workload(&self) -> Option<Workload> {
+        let status = self.status.clone().unwrap_or_default();
         if ENDED.contains(&status.phase.as_str()) {
             return None;
         }
         let own = status.pod_ips.iter().map(|entry| entry.ip.as_str());
         let ips = own.chain([status.pod_ip.as_str()]).map(str::to_owned);
-        let networks = pod.metadata.annotation(NETWORK_STATUS).unwrap_or_default();
+        let networks = self.metadata.annotation(NETWORK_STATUS).unwrap_or_default();
         // Whatever else the annotation says, or if it cannot be read, the addresses of the status count.
         let networks = serde_json::from_str::<Vec<Network>>(networks).unwrap_or_default();
         let others = networks.into_iter().flat_map(|network| network.ips);
         Some(Workload {
-            uid: pod.uid().to_owned(),
-            hash: pod.metadata.annotation(CONFIG_HASH).map(str::to_owned),
-            node: pod.spec.node_name.clone(),
-            waits: pod.spec.node_name.is_empty() && status.phase == "Pending",
+            uid: self.uid().to_owned(),
+            hash: self.metadata.annotation(CONFIG_HASH).map(str::to_owned),
+            node: self.spec.node_name.clone(),
+            waits: self.spec.node_name.is_empty() && status.phase == "Pending",
             ips: ips
                 .chain(others)
                 .filter_map(|ip| Ip::parse(&ip).ok())
                 .collect(),
-            vm: pod.metadata.labels.get(VM_NAME).cloned(),
+            vm: self.metadata.labels.get(VM_NAME).cloned(),
         })
     }
+}
 
-    /// The same of a virtual machine.
-    fn of_vm(vm: &VirtualMachineInstance) -> Option<Workload> {
-        let status = vm.status.clone().unwrap_or_default();
+impl Evidence for VirtualMachineInstance {
+    fn workload(&self) -> Option<Workload> {
+        let status = self.status.clone().unwrap_or_default();
         if ENDED.contains(&status.phase.as_str()) {
             return None;
         }
         let interfaces = status.interfaces.into_iter();
         let ips = interfaces.flat_map(|of| of.ip_addresses.into_iter().chain([of.ip_address]));
         Some(Workload {
-            uid: vm.uid().to_owned(),
+            uid: self.uid().to_owned(),
             hash: None,
             node: status.node_name,
             waits: false,
             ips: ips.filter_map(|ip| Ip::parse(&ip).ok()).collect(),
-            vm: Some(vm.metadata.name.clone()),
+            vm: Some(self.metadata.name.clone()),
         })
     }
+}
 
+/// The list of a host counts as one workload that shows all of its addresses, whichever node has assigned them.
+impl Evidence for Node {
+    fn workload(&self) -> Option<Workload> {
+        Some(Workload {
+            node: self.metadata.name.clone(),
+            ips: LiveList::of(self)?.ips,
+            ..Workload::default()
+        })
+    }
+}
+
+impl Workload {
     /// Whether this is its uid.
     pub(super) fn is_called(&self, uid: &str) -> bool {
-        self.uid == uid || self.hash.as_deref() == Some(uid)
+        self.uid.eq_ignore_ascii_case(uid) || self.hash.as_deref() == Some(uid)
     }
 
     /// Whether it runs there, as far as that is said.
@@ -98,12 +119,16 @@ struct Network {
 }
 
 impl Workloads {
-    /// Takes in a change of a pod or a virtual machine; returns the nodes that it is or was on, and the addresses that it
+    /// Takes in a change of a pod, a virtual machine or a node; returns the nodes that it is or was on, and the addresses that it
     /// shows or has shown.
     pub(super) fn observe(&mut self, change: &Change) -> (BTreeSet<String>, BTreeSet<Ip>) {
         if change.key.kind == Kind::VirtualMachineInstance {
             let vm = change.after::<VirtualMachineInstanceSpec>();
-            return self.put(&change.key, vm.and_then(|vm| Workload::of_vm(&vm)));
+            return self.put(&change.key, vm.and_then(|vm| vm.workload()));
+        }
+        if change.key.kind == Kind::Node {
+            let node = change.after::<NodeSpec>();
+            return self.put(&change.key, node.and_then(|node| node.workload()));
         }
         let (before, after) = (change.before::<PodSpec>(), change.after::<PodSpec>());
         if let Some(after) = &after {
@@ -120,7 +145,7 @@ impl Workloads {
                 _ => *count.get_mut() -= 1,
             }
         }
-        self.put(&change.key, after.and_then(|pod| Workload::of(&pod)))
+        self.put(&change.key, after.and_then(|pod| pod.workload()))
     }
 
     fn put(&mut self, key: &Key, new: Option<Workload>) -> (BTreeSet<String>, BTreeSet<Ip>) {
@@ -188,7 +213,7 @@ impl Workloads {
 
 /// The first of all keys of workloads.
 fn first() -> Key {
-    Key::pod("", "")
+    Key::cluster(Kind::ALL[0], "")
 }
 
 fn set<T: Ord>(index: &mut BTreeSet<T>, entry: T, is_in: bool) {

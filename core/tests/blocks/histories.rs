@@ -2,6 +2,7 @@
 //! lives keeps his addresses after each step, and in the end nobody else has any.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use ipledger_core::api::{Key, Kind};
 
@@ -162,15 +163,22 @@ async fn play(seed: u64, restarts: bool) -> Vec<String> {
 }
 
 #[tokio::test]
+#[allow(clippy::disallowed_methods, reason = "the time box is real time")]
 async fn whoever_lives_keeps_his_addresses_and_nobody_else_has_any_in_the_end() {
-    // `N` or `FROM..TO`.
+    // `N`, `FROM..TO`, or a time box such as `600s`.
     let wanted = std::env::var("IPLEDGER_HISTORIES").unwrap_or_default();
     let (from, to) = wanted.split_once("..").unwrap_or(("0", &wanted));
-    let (from, to) = (from.parse().unwrap(), to.parse().unwrap_or(HISTORIES));
-    for seed in from..to {
+    let (from, began) = (from.parse().unwrap(), Instant::now());
+    let goes_on = |seed: &u64| match to.strip_suffix('s') {
+        Some(seconds) => began.elapsed().as_secs() < seconds.parse().unwrap(),
+        None => *seed < to.parse().unwrap_or(HISTORIES),
+    };
+    let mut played = 0;
+    for seed in (from..).take_while(goes_on) {
         play(seed, true).await;
+        played += 1;
     }
-    println!("{} histories of 40 steps", to - from);
+    println!("{played} histories of 40 steps in {:.0?}", began.elapsed());
 }
 
 #[tokio::test]

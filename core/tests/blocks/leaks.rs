@@ -445,14 +445,18 @@ async fn a_virtual_machine_that_moves_or_starts_again_keeps_its_address() {
 
 /// The host of `n1` hands over what lives there.
 async fn list(w: &World, ips: &[&str]) {
-    let holder = w.holder("n1").await;
+    list_on(w, "n1", ips).await;
+}
+
+async fn list_on(w: &World, name: &str, ips: &[&str]) {
+    let holder = w.holder(name).await;
     let ips: BTreeSet<Ip> = ips.iter().map(|ip| Ip::parse(ip).unwrap()).collect();
     let hand_over = |node: &mut Node| {
         LiveList::hand_over(node, holder.as_ref(), ips.clone(), w.clock.now());
         true
     };
     w.store
-        .update_with(&node("n1"), Part::Main, hand_over)
+        .update_with(&node(name), Part::Main, hand_over)
         .await
         .unwrap();
 }
@@ -670,6 +674,30 @@ async fn many_leaks_of_a_node_cost_as_many_requests_as_one() {
             assert_eq!(gc.held().await, 0);
         }
         assert_eq!(costs[0], costs[1]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_list_takes_nothing_that_another_host_lists_or_that_it_cannot_know_of() {
+    with(POOLS, async |w| {
+        let gc = Gc::of(w).await;
+        let moved = w.one("n1", "moved").await;
+        let guest = with_attributes(
+            ask("guest", 1, 0),
+            &[("vm", "db"), ("namespace", "default")],
+        );
+        w.assign("n1", guest).await.unwrap();
+        gc.assign("n1", "default/misspelt").await;
+        for (elsewhere, held) in [(moved.as_str(), 3), ("192.0.2.2", 2)] {
+            for _ in 0..4 {
+                list(w, &["192.0.2.1"]).await;
+                list_on(w, "n2", &[elsewhere]).await;
+                gc.scan_after(GRACE).await;
+            }
+            assert_eq!(gc.held().await, held);
+        }
+        assert!(gc.collector.kept("n1")["default/misspelt"].contains("no valid name"));
     })
     .await;
 }

@@ -18,6 +18,8 @@ use crate::ipam::{LeakReport, LeaksReport};
 
 /// How often a node is read again because somebody else has written to it.
 const ATTEMPTS: usize = 16;
+/// Less than the default grace, so that a file which nobody renews releases nothing.
+const OLDEST_LIST: Duration = Duration::from_secs(600);
 
 /// Shows what leaks, or hands over what lives on a node.
 ///
@@ -83,6 +85,12 @@ async fn hand_over(
 ) -> Result<(), CliError> {
     let text = std::fs::read_to_string(file)
         .map_err(|e| CliError::Usage(format!("{}: {e}", file.display())))?;
+    if let Some(age) = age(file).filter(|age| *age > OLDEST_LIST) {
+        let (file, age) = (file.display(), seconds(age.as_secs()));
+        return Err(CliError::Usage(format!(
+            "{file} was written {age} ago, and lacks what has started since; write it anew before each call"
+        )));
+    }
     let ips = addresses(&text);
     if ips.is_empty() {
         // A host always has one. Releasing all because a command has failed would be wrong.
@@ -111,6 +119,12 @@ async fn hand_over(
     }
     let message = format!("others write to node {node} all the time; try again");
     Err(CliError::Taken(message))
+}
+
+/// How long ago a regular file was written.
+fn age(file: &Path) -> Option<Duration> {
+    let metadata = file.metadata().ok().filter(|metadata| metadata.is_file())?;
+    metadata.modified().ok()?.elapsed().ok()
 }
 
 /// Every address in a text, whatever stands around them. Where it is not clear where one ends, all that could be meant count:

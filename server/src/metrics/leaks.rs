@@ -28,7 +28,7 @@ const SERIES: [Series; 5] = [
     (
         "ipam_allocations_gc_candidates",
         "gauge",
-        "Addresses that nobody has who lives; `ipledger gc --dry-run` names them",
+        "Addresses that no living workload has; `ipledger gc --dry-run` names them",
         |t| t.candidates,
     ),
     (
