@@ -96,7 +96,7 @@ impl Events {
     async fn tell(&self, event: &Event) -> Result<(), StoreError> {
         let about = &event.about;
         let mut hasher = DefaultHasher::new();
-        (about, &event.uid, &event.reason).hash(&mut hasher);
+        (about, &event.uid, &event.reason, &event.message).hash(&mut hasher);
         let start: String = about.name.chars().take(200).collect();
         let namespace = Some(&about.namespace).filter(|n| !n.is_empty());
         let key = Key {
@@ -110,7 +110,6 @@ impl Events {
             .update_with(&key, Part::Main, |told: &mut api::Event| {
                 told.spec.count = Some(told.spec.count.unwrap_or_default().saturating_add(1));
                 told.spec.last_timestamp = now;
-                told.spec.message.clone_from(&event.message);
                 event.kind.type_name().clone_into(&mut told.spec.type_);
                 true
             });

@@ -90,6 +90,8 @@ struct Same {
     about: Key,
     uid: String,
     reason: String,
+    /// The API server lets nobody change the note of an Event.
+    message: String,
 }
 
 /// The Event of the API that tells it.
@@ -127,6 +129,7 @@ impl Series {
             about: event.about.clone(),
             uid: event.uid.clone(),
             reason: event.reason.clone(),
+            message: event.message.clone(),
         };
         let namespace = namespace(event);
         if let Some(told) = self.told.get_mut(&same) {

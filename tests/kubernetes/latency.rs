@@ -21,7 +21,7 @@ const PACE: Duration = Duration::from_millis(100);
 const CALLERS: usize = 16;
 
 async fn how_long_a_service_waits_for_the_address_of_a_claim_is_measured(cluster: Cluster) {
-    let sizes = std::env::var("IPLEDGER_SERVICES").unwrap_or_else(|_| "20 30 2".to_owned());
+    let sizes = std::env::var("IPLEDGER_SERVICES").unwrap_or_else(|_| "20 30 1".to_owned());
     let sizes: Vec<usize> = sizes.split(' ').map(|size| size.parse().unwrap()).collect();
     let site = Site::prepare(cluster);
     site.define("public", &["10.32.0.0/16"]);
@@ -33,7 +33,7 @@ async fn how_long_a_service_waits_for_the_address_of_a_claim_is_measured(cluster
     let store = site.cluster.store(Duration::from_secs(30)).await;
 
     println!("services              by   p50 ms   p99 ms    last ms");
-    let (mut next, mut asked) = (0, 0);
+    let mut next = 0;
     for (how, count, pace) in [
         ("10 a second", sizes[0], PACE),
         ("at once", sizes[1], Duration::ZERO),
@@ -44,20 +44,7 @@ async fn how_long_a_service_waits_for_the_address_of_a_claim_is_measured(cluster
                 next += count;
                 let name = |number: usize| format!("s{number}");
                 if by == "claim" {
-                    let claims = numbers.clone().map(|number| {
-                        let claim = claim(&name(number), json!({"className": "public"}));
-                        store.create(Object::from_value(claim).unwrap())
-                    });
-                    let created = stream::iter(claims).buffer_unordered(CALLERS);
-                    created
-                        .for_each(|claim| async { drop(claim.unwrap()) })
-                        .await;
-                    asked += count;
-                    let phases = ["get", "ipaddrclaim", "-n", TEAM, "-o"];
-                    let phases = [&phases[..], &["jsonpath={.items[*].status.phase}"]].concat();
-                    eventually("all claims are bound", || {
-                        site.cluster.ctl(&phases).matches("Bound").count() == asked
-                    });
+                    bind(&site, &numbers.clone().map(name).collect::<Vec<_>>());
                 }
                 let services = numbers.map(|number| {
                     let annotation = match by {
@@ -75,6 +62,19 @@ async fn how_long_a_service_waits_for_the_address_of_a_claim_is_measured(cluster
         }
     }
     site.finish();
+}
+
+/// Creates claims, and waits until all are bound.
+fn bind(site: &Site, names: &[String]) {
+    for name in names {
+        site.cluster
+            .create(&claim(name, json!({"className": "public"})));
+    }
+    for name in names {
+        eventually("the claim is bound", || {
+            site.cluster.get("ipaddrclaim", name)["status"]["phase"] == "Bound"
+        });
+    }
 }
 
 fn service(name: &str, (key, value): (&str, String)) -> Object {

@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
+use ipledger_core::api::Kind;
 use ipledger_tests::kubernetes::ADMIN;
 use ipledger_tests::process::Process;
 use ipledger_tests::program::{binary, free_port};
@@ -28,7 +29,7 @@ use serde_json::{Value, json};
 
 use crate::cases;
 use crate::chart;
-use crate::cluster::{Cluster, TEAM, claim, class, eventually};
+use crate::cluster::{Cluster, TEAM, address, claim, class, eventually, path};
 use crate::components::{Component, Election, Name, Pod};
 
 cases![Alone:
@@ -83,7 +84,20 @@ impl Site {
         });
     }
 
+    fn restart_api_server(&mut self) {
+        self.cluster.kill();
+        self.cluster.start_again();
+        self.cluster.wait_until_served();
+        self.until_claims_are_taken();
+        // MetalLB may end when it finds no API server, and its node would start it again.
+        if !self.metallb.as_mut().is_some_and(Process::is_running) {
+            self.start_metallb();
+        }
+    }
+
+    /// Starts MetalLB, in the place of the one that works.
     fn start_metallb(&mut self) {
+        self.metallb = None;
         let tool = tools::folder("metallb").unwrap();
         let variables = [
             format!("KUBECONFIG={}", self.cluster.kubeconfig(ADMIN).display()),
@@ -253,6 +267,12 @@ async fn an_address_moves_from_service_to_service_and_the_world_sees_the_same_ip
     let annotations = site.get("service", "web")["metadata"]["annotations"].take();
     let left = annotations.as_object().map_or(0, |all| all.len());
     assert_eq!(left, 0, "{annotations}");
+
+    // The same reason with another holder is another event.
+    site.annotate("web", &format!("{CLAIM}=ipv4"));
+    site.until_told("web", "claim ipv4 serves Service next");
+    site.annotate("web", &format!("{CLAIM}=other"));
+    site.until_told("web", "claim other serves Service last");
     site.finish();
 }
 
@@ -293,23 +313,30 @@ async fn whatever_becomes_of_ranges_and_classes_no_service_is_renumbered(cluster
     pool_has(&site, "203.0.113.0-203.0.113.2");
     unchanged(&site, "deleted");
 
-    site.start(Name::Association);
-    site.cluster.kill();
-    site.cluster.start_again();
-    // It ends when it finds no API server, and its node would start it again.
-    site.metallb = None;
-    site.start_metallb();
-    site.until_claims_are_taken();
     site.define("public", &["203.0.113.0/28"]);
-    site.claim("d", "IPv4");
-    site.serve("d", "d", &["IPv4"]);
-    site.until_served("d", "d");
-    unchanged(&site, "started again");
+    let driver: fn(&mut Site) = |site| site.start(Name::Association);
+    let metallb: fn(&mut Site) = Site::start_metallb;
+    let api: fn(&mut Site) = Site::restart_api_server;
+    // Each of the six orders is three neighbours in this row.
+    let restarts = [
+        driver, metallb, api, driver, metallb, driver, api, metallb, driver,
+    ];
+    for (step, restart) in restarts.into_iter().enumerate() {
+        restart(&mut site);
+        unchanged(&site, &format!("restart {step}"));
+        if step % 4 == 0 {
+            let name = format!("new-{step}");
+            site.claim(&name, "IPv4");
+            site.serve(&name, &name, &["IPv4"]);
+            site.until_served(&name, &name);
+            unchanged(&site, &name);
+        }
+    }
     site.finish();
 }
 
 async fn a_claim_that_is_deleted_takes_nothing_from_a_service(cluster: Cluster) {
-    let site = Site::prepare(cluster);
+    let mut site = Site::prepare(cluster);
     site.claim("web", "IPv4");
     site.serve("web", "web", &["IPv4"]);
     let ips = site.until_served("web", "web");
@@ -336,7 +363,60 @@ async fn a_claim_that_is_deleted_takes_nothing_from_a_service(cluster: Cluster) 
             .ctl(&["get", "ipaddr", "-o", "name"])
             .is_empty()
     });
+    beside_a_core_that_is_not_ours(&mut site);
     site.finish();
+}
+
+/// The test plays the core. It writes the fields of the public contract, and no mark or condition of our core.
+fn beside_a_core_that_is_not_ours(site: &mut Site) {
+    site.components
+        .retain(|name, _| *name == Name::Association.text());
+    let patch = |kind: Kind, name: &str, patch: Value| {
+        let path = format!("{}/{name}", path(kind, TEAM));
+        let (code, said) = site.cluster.ask("PATCH", &path, Some(&patch)).unwrap();
+        assert_eq!(code, 200, "{said}");
+    };
+    let (name, ip) = ("ip-203-0-113-9", "203.0.113.9");
+    site.cluster
+        .create(&claim("theirs", json!({"className": "public"})));
+    let spec = json!({"address": ip, "className": "public", "source": {"fromClass": {}}});
+    site.cluster.create(&address(name, spec));
+    site.serve("first", "theirs", &["IPv4"]);
+    site.until_told("first", "claim theirs has no address yet");
+
+    let uid = site.get("ipaddrclaim", "theirs")["metadata"]["uid"].take();
+    let bound = json!({"metadata": {"finalizers": ["local.sdn.cozystack.io/address-protection"]},
+        "spec": {"claimRef": {"namespace": TEAM, "name": "theirs", "uid": uid}}});
+    patch(Kind::IPAddress, name, bound);
+    let status = format!("{name}/status");
+    patch(
+        Kind::IPAddress,
+        &status,
+        json!({"status": {"phase": "Bound"}}),
+    );
+    let holds = json!({"phase": "Bound", "className": "public", "addresses": [{"name": name, "address": ip}]});
+    patch(
+        Kind::IPAddressClaim,
+        "theirs/status",
+        json!({ "status": holds }),
+    );
+    assert_eq!(site.until_served("first", "theirs"), [ip]);
+    site.delete("service", "first");
+    site.serve("second", "theirs", &["IPv4"]);
+    assert_eq!(site.until_served("second", "theirs"), [ip]);
+
+    patch(
+        Kind::IPAddress,
+        &status,
+        json!({"status": {"phase": "Released"}}),
+    );
+    site.delete("ipaddrclaim", "theirs");
+    site.until_told("second", "claim theirs is deleted");
+    assert_eq!(site.ingress("second"), [ip]);
+    site.delete("service", "second");
+    eventually("the address is left to the core", || {
+        site.get("ipaddr", name)["status"]["associatedTo"].is_null()
+    });
 }
 
 async fn an_address_that_another_service_shows_is_in_conflict_until_that_lets_go(cluster: Cluster) {

@@ -12,7 +12,8 @@ use serde_json::Value;
 /// How long anything may take before the test fails.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The program under test; it stands beside the folder of the test binaries.
+/// The program under test; it stands beside the folder of the test binaries. For measurements, `IPLEDGER_PROGRAM` names an
+/// optimized one.
 ///
 /// # Panics
 /// It was not built.
@@ -22,7 +23,8 @@ pub fn binary() -> PathBuf {
         .parent()
         .and_then(Path::parent)
         .expect("the target folder");
-    let path = folder.join("ipledger");
+    let named = std::env::var_os("IPLEDGER_PROGRAM");
+    let path = named.map_or_else(|| folder.join("ipledger"), PathBuf::from);
     assert!(
         path.exists(),
         "{} is missing: cargo build --package ipledger",
@@ -154,6 +156,16 @@ impl Server {
     /// `HOST:PORT`.
     pub fn address(&self) -> &str {
         self.url.strip_prefix("http://").unwrap_or(&self.url)
+    }
+
+    /// Its port.
+    pub fn port(&self) -> u16 {
+        let port = self
+            .url
+            .rsplit(':')
+            .next()
+            .and_then(|port| port.parse().ok());
+        port.expect("the URL ends in a port")
     }
 
     /// Its process id.

@@ -109,7 +109,7 @@ impl Pin {
     ///
     /// # Errors
     /// The class names one that there is not.
-    pub(super) fn of_class(class: &IPAddressClass, default: Pin) -> Result<Pin, String> {
+    pub fn of_class(class: &IPAddressClass, default: Pin) -> Result<Pin, String> {
         let parameters = class.spec.parameters.as_ref();
         let chosen = parameters.map_or(Ok(None), Pin::of_parameters);
         let chosen = chosen.map_err(|e| format!("class {}, {e}", class.metadata.name))?;

@@ -432,3 +432,23 @@ fn a_service_without_a_load_balancer_of_ours_gets_none_when_its_class_is_deleted
     show(&mut driver, service);
     assert_eq!(pass(&mut driver, "web", 0), (vec![], vec![]));
 }
+
+#[test]
+fn a_service_that_has_an_address_of_a_class_without_a_claim_is_reported_for_import() {
+    for (ip, reasons) in [
+        ("10.0.0.7", "NotInLedger"),
+        ("10.0.0.8", ""),
+        ("10.0.1.7", ""),
+    ] {
+        let mut driver = Association::new(Pin::named("metallb").unwrap());
+        let mut class = IPAddressClass::default();
+        class.metadata.name = "c".to_owned();
+        class.spec.parameters =
+            Some(json!({"addresses": ["10.0.0.0/24"], "exclude": ["10.0.0.8"]}));
+        show(&mut driver, class);
+        show(&mut driver, showing(service("plain", ""), &[ip]));
+        assert_eq!(pass(&mut driver, "plain", 0), (vec![], vec![]));
+        let (writes, told) = pass(&mut driver, "plain", 3);
+        assert_eq!((writes, told.join(" ")), (vec![], reasons.to_owned()));
+    }
+}

@@ -1,19 +1,20 @@
 //! What is known of Services, claims, addresses and classes, and how they refer to each other.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ipledger_core::api::{
-    IPAddress, IPAddressClaimSpec, IPAddressSpec, Key, Kind, Objects, Resource, ResourceSpec,
-    Service, ServiceSpec, Typed,
+    IPAddress, IPAddressClaimSpec, IPAddressClassSpec, IPAddressSpec, Key, Kind, Objects, Resource,
+    ResourceSpec, Service, ServiceSpec, Typed,
 };
-use ipledger_core::net::Ip;
+use ipledger_core::net::{Ip, RangeSet};
 use ipledger_core::runtime::{Around, Change, Facts, Need};
 use ipledger_core::store::rules::check_name;
 
 use super::intruders::is_odd;
 use super::pins::Annotation;
 use super::{CLAIM, FINALIZER, PINNED};
+use crate::range::Parameters;
 
 /// The workloads that this driver looks after, in `status.associatedTo`.
 pub(super) const SERVICE: &str = Kind::Service.name();
@@ -36,6 +37,8 @@ pub(super) enum Link {
 pub(super) struct View {
     objects: Objects<Typed>,
     links: BTreeSet<(Link, Key)>,
+    /// The addresses that each class hands out.
+    ranges: BTreeMap<String, RangeSet>,
 }
 
 /// The claim that a Service asks for, if its name is one.
@@ -92,6 +95,13 @@ impl View {
     pub(super) fn observe(&mut self, change: &Change) -> BTreeSet<Key> {
         let key = &change.key;
         let mut concerned = BTreeSet::new();
+        if key.kind == Kind::IPAddressClass {
+            let class = change.after::<IPAddressClassSpec>();
+            match class.and_then(|class| Parameters::parse(class.spec.parameters.as_ref()).ok()) {
+                Some(parameters) => self.ranges.insert(key.name.clone(), parameters.usable),
+                None => self.ranges.remove(&key.name),
+            };
+        }
         let before = self.objects.remove(key);
         for object in before.iter() {
             self.name_concerned(object, &mut concerned);
@@ -145,6 +155,12 @@ impl View {
         if is_odd(address) || self.linked(Link::Shows(ip)).next().is_some() {
             concerned.insert(address.key());
         }
+    }
+
+    /// A class whose ranges have this address.
+    pub(super) fn class_with(&self, ip: Ip) -> Option<&String> {
+        let found = self.ranges.iter().find(|(_, ranges)| ranges.contains(ip));
+        found.map(|(name, _)| name)
     }
 
     /// The objects that say this.

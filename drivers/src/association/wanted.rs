@@ -99,6 +99,26 @@ fn rival(address: &IPAddress, service: &Service, view: &View) -> Option<Key> {
     (first != service.key()).then_some(first)
 }
 
+/// The warning for a Service without a claim that takes traffic on an address of a class.
+fn past_the_ledger(service: &Service, view: &View) -> Option<Refusal> {
+    // One that a claim holds is in conflict instead.
+    let is_free = |ip: &Ip| {
+        view.observed::<IPAddressSpec>(&Key::address(ip.object_name()))
+            .is_none()
+    };
+    let (ip, class) = service
+        .ingress()
+        .filter(is_free)
+        .find_map(|ip| Some((ip, view.class_with(ip)?)))?;
+    Some(Refusal {
+        reason: "NotInLedger",
+        message: format!(
+            "this Service takes traffic on {ip} without a claim, and class {class} hands that address out; ask an \
+             administrator to run `ipledger import services --class {class}`, or to exclude it from the class"
+        ),
+    })
+}
+
 /// Decides for a Service that is not being deleted and has these addresses.
 pub(super) fn wanted(
     service: &Service,
@@ -111,6 +131,8 @@ pub(super) fn wanted(
     if !asks(service) {
         return Ok(Wanted {
             pinned: Some((Pin::NONE, Vec::new())),
+            // One that is letting go of the address of a claim still shows it for a moment.
+            refusal: past_the_ledger(service, view).filter(|_| held.is_empty()),
             ..Wanted::default()
         });
     }
