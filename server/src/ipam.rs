@@ -148,7 +148,7 @@ pub struct BlockReport {
     pub pool: String,
 }
 
-/// The addresses that nobody has who lives.
+/// The addresses that no living workload has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LeaksReport {
@@ -156,9 +156,12 @@ pub struct LeaksReport {
     pub uptime_seconds: u64,
     /// One entry for each handle.
     pub leaks: Vec<LeakReport>,
+    /// With the parameter `node`: why each other handle on that node is no leak.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub kept: BTreeMap<String, String>,
 }
 
-/// Addresses that nobody has who lives.
+/// Addresses that no living workload has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LeakReport {
@@ -231,7 +234,9 @@ pub fn openapi() -> Value {
         gives,
     );
     let gives = schemas.subschema_for::<LeaksReport>();
-    let leaks = operation("The addresses that nobody has who lives.", None, gives);
+    let mut leaks = operation("The addresses that no living workload has.", None, gives);
+    leaks["parameters"] = json!([{"name": "node", "in": "query",
+        "description": "Also say why the other addresses of this node stay.", "schema": {"type": "string"}}]);
     let gives = schemas.subschema_for::<HistoryReport>();
     let mut history = operation("Who had an address before; not on Kubernetes.", None, gives);
     history["parameters"] = json!([{"name": "ip", "in": "query", "required": true,

@@ -17,3 +17,4 @@ mod metrics;
 #[cfg(feature = "kube")]
 mod own_node;
 pub mod serve;
+mod tables;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ipledger_core::api::names::ADDRESS_PROTECTION;
 use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::runtime::{
     Controller, ControllerOptions, EachObject, Executor, Informer, LogEvents, Planner, Progress,
@@ -144,6 +145,12 @@ async fn an_address_moves_from_one_service_to_the_next(l: Ledger) {
         delete(&**store, &service("second")).await;
         until("nobody has it", async || is_of(None).await).await;
         delete(&**store, &key("web")).await;
+        // Our own API protects an address that is created for a claim.
+        update(
+            &**store,
+            latest(&**store, &address).await.release(ADDRESS_PROTECTION),
+        )
+        .await;
         delete(&**store, &address).await;
         until("it goes", async || is_absent(&**store, &address).await).await;
     })

@@ -32,7 +32,7 @@ const IMPOSSIBLE: [&str; 2] = [
 ];
 
 /// The namespaces of the cases.
-const NAMESPACES: [&str; 10] = [
+pub(crate) const NAMESPACES: [&str; 10] = [
     "a",
     "a-b",
     "a0",

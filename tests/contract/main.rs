@@ -43,6 +43,8 @@ mod remote;
 #[path = "../sketches/mod.rs"]
 mod sketches;
 mod sqlite;
+#[cfg(feature = "kube")]
+mod standalone;
 mod table;
 mod under_writers;
 mod update;
@@ -81,11 +83,13 @@ fn all_cases() -> Vec<Case> {
 
 fn main() {
     let arguments = libtest_mimic::Arguments::from_args();
-    let backends: [Arc<dyn Backend>; 4] = [
+    let backends: [Arc<dyn Backend>; _] = [
         Arc::new(memory::Memory),
         Arc::new(sqlite::Sqlite),
         Arc::new(wrapped::METERED),
         Arc::new(wrapped::LATE),
+        #[cfg(feature = "kube")]
+        Arc::new(standalone::Standalone),
     ];
     let mut trials = broken::trials();
     trials.extend(linear_examples::trials());

@@ -5,34 +5,48 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-use ipledger_tests::program::{binary, free_port, wait_for};
+use ipledger_tests::http::User;
+use ipledger_tests::program::{api, binary, free_port, wait_for};
 use tempfile::{TempDir, tempdir};
 
 /// A server as a user starts it, and the home of that user.
-struct Site {
+pub(crate) struct Site {
     home: TempDir,
     port: u16,
     server: Child,
 }
 
 impl Site {
-    fn start(arguments: &[&str]) -> Site {
+    pub(crate) fn start(arguments: &[&str]) -> Site {
         let home = tempdir().unwrap();
         let port = free_port();
         let server = serve(home.path(), port, arguments);
         let site = Site { home, port, server };
-        wait_for("the server answers its owner", || {
-            site.run(&["get", "classes"]).status.success()
-        });
+        site.until_it_answers();
         site
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    fn until_it_answers(&self) {
+        wait_for("the server answers its owner", || {
+            self.run(&["get", "classes"]).status.success()
+        });
+    }
+
+    /// Kills the server, does something, and starts it again.
+    pub(crate) fn restart(&mut self, meanwhile: impl FnOnce(&Site)) {
+        self.server.kill().unwrap();
+        self.server.wait().unwrap();
+        meanwhile(self);
+        self.server = serve(self.home.path(), self.port, &[]);
+        self.until_it_answers();
+    }
+
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.home.path().join(name)
     }
 
     /// A command of the server's owner, who says nothing but the port.
-    fn run(&self, arguments: &[&str]) -> Output {
+    pub(crate) fn run(&self, arguments: &[&str]) -> Output {
         let url = format!("https://127.0.0.1:{}", self.port);
         run(self.home.path(), &["--server", &url], arguments)
     }
@@ -45,7 +59,7 @@ impl Site {
     }
 
     /// Makes a user whose kubeconfig is a file of that name.
-    fn user(&self, name: &str, arguments: &[&str]) {
+    pub(crate) fn user(&self, name: &str, arguments: &[&str]) {
         let file = self.path(name);
         let create = ["user", "create", name, "--output", text(&file)];
         let out = self.run(&[&create, arguments].concat());
@@ -247,9 +261,7 @@ fn who_had_an_address_is_known_after_it_was_given_to_others() {
 fn a_ledger_that_was_started_again_knows_its_users() {
     let mut site = Site::start(&[]);
     site.user("eve", &["--role", "viewer", "--everywhere"]);
-    site.server.kill().unwrap();
-    site.server.wait().unwrap();
-    site.server = serve(site.home.path(), site.port, &[]);
+    site.restart(|_| {});
     wait_for("the user is let in", || {
         site.run_as("eve", &["get", "addresses"]).status.success()
     });
@@ -281,4 +293,52 @@ fn the_servers_of_a_ledger_in_etcd_share_its_users() {
     wait_for("the first one has heard of it", || {
         !one.run_as("eve", &["get", "classes"]).status.success()
     });
+}
+
+#[test]
+fn an_admin_of_a_namespace_works_there_and_leaves_a_true_trail() {
+    let site = Site::start(&[]);
+    std::fs::write(site.path("classes.yaml"), CLASSES).unwrap();
+    site.run(&["apply", "-f", "classes.yaml", "--dry-run"]);
+    site.run(&["apply", "-f", "classes.yaml"]);
+    site.user("ann", &["--role", "admin", "--in", "a"]);
+    let claimed = site.run_as("ann", &["claim", "web", "--address", "192.0.2.9", "--wait"]);
+    assert_eq!(claimed.stdout, b"192.0.2.9\n", "{}", said(&claimed));
+    let token = site.run_as(
+        "ann",
+        &[
+            "user",
+            "create",
+            "spare",
+            "--role=editor",
+            "--in=a",
+            "--token",
+        ],
+    );
+    let revoked = said(&site.run(&["user", "revoke", "ann"]));
+    assert!(
+        revoked.contains("may know their tokens: spare"),
+        "{revoked}"
+    );
+    site.run_as("ann", &["delete", "claim", "web"]);
+
+    let read = |name| std::fs::read_to_string(site.path("ipledger.db.access").join(name)).unwrap();
+    let spare = User::new(
+        format!("127.0.0.1:{}", site.port),
+        said(&token).trim(),
+        &read("ca.crt"),
+    );
+    spare
+        .ask("DELETE", &api("namespaces/a/ipaddressclaims"), None)
+        .unwrap();
+    let (done, refused) = (read("audit.log"), read("refused.log"));
+    assert_eq!(done.matches(r#""dryRun":true"#).count(), 2, "{done}");
+    assert!(
+        done.ends_with("\"object\":\"web\",\"code\":200}\n"),
+        "{done}"
+    );
+    assert!(
+        refused.ends_with("ipaddressclaims/web\",\"code\":401}\n"),
+        "{refused}"
+    );
 }

@@ -9,13 +9,13 @@ use std::thread;
 use serde_json::json;
 use tempfile::TempDir;
 
-use ipledger_tests::program::{Server, api, binary, class, wait_for};
+use ipledger_tests::program::{Server, api, binary, class, serve, wait_for};
 
 use crate::commands::Said;
 
 struct Site {
     server: Server,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 impl Site {
@@ -24,7 +24,7 @@ impl Site {
         let folder = tempfile::tempdir().unwrap();
         let site = Site {
             server: Server::start(&folder.path().join("l.db"), &[]),
-            _folder: folder,
+            folder,
         };
         let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/blocks.yaml");
         site.prints(&format!("apply -f {}", example.display()));
@@ -116,8 +116,18 @@ fn whoever_sets_routes_hears_of_each_block_that_comes_and_goes() {
     );
     site.prints("ipam assign db --node n2");
     assert!(next().ends_with("/26 n2"));
+    // The block goes while the server of the watcher is away.
+    let Site { server, folder } = site;
+    let port = server.port();
+    server.kill();
+    let db = folder.path().join("l.db");
+    let server = Server::start(&db, &[]);
+    let site = Site { server, folder };
     site.prints("delete node n1");
     site.prints("ipam release --node n1");
+    let mut again = serve(port);
+    again.arg("--db").arg(&db);
+    let _again = Server::launch(again, port);
     assert_eq!(next(), first.replace("add", "del"));
     routes.kill().unwrap();
     routes.wait().unwrap();
@@ -184,13 +194,46 @@ fn a_machine_that_is_gone_gives_back_all_that_is_known_to_be_nobodys() {
     site.prints("ipam release --node n1");
     site.prints("ipam check");
     assert!(!site.prints("ipam routes").contains("n1"));
-    // Claims and blocks know nothing of each other.
-    let shared = class("shared", &["10.244.7.0/24"], "Delete");
-    let created = site
-        .server
-        .ask("POST", &api("ipaddressclasses"), Some(&shared))
-        .unwrap();
-    assert_eq!(created.0, 201, "{created:?}");
+}
+
+#[test]
+fn claims_and_a_pool_share_only_addresses_that_a_reservation_keeps_out_of_the_pool() {
+    let site = Site::new();
+    let create = |path: &str, object| site.server.ask("POST", path, Some(&object)).unwrap().0;
+    let create_class =
+        |name, range| create(&api("ipaddressclasses"), class(name, &[range], "Delete"));
+    let create_ipam = |kind: &str, spec| {
+        let version = "ipam.local.sdn.cozystack.io/v1alpha1";
+        let object =
+            json!({"apiVersion": version, "kind": kind, "metadata": {"name": "new"}, "spec": spec});
+        create(&format!("/apis/{version}/{}s", kind.to_lowercase()), object)
+    };
+    assert_eq!(create_class("shared", "10.244.7.0/24"), 422);
+    assert_eq!(create_class("apart", "10.1.0.0/24"), 201);
+    let printer = site.run("reserve 10.244.7.7 --note printer --class apart");
+    assert!(
+        printer.err.contains("pods-v4 has 10.244.7.7, too"),
+        "{printer:?}"
+    );
+    site.prints("reserve 10.2.0.7 --note printer --class apart");
+    for cidr in ["10.1.0.0/16", "10.2.0.0/16"] {
+        assert_eq!(create_ipam("IPPool", json!({"cidr": cidr})), 422);
+    }
+    assert_eq!(
+        create_ipam("IPReservation", json!({"addresses": ["10.244.7.0/24"]})),
+        201
+    );
+    assert_eq!(create_class("shared", "10.244.7.0/24"), 201);
+    site.prints("ipam check");
+
+    assert_eq!(create_ipam("IPPool", json!({"cidr": "10.244.9.0/24"})), 201);
+    site.prints("wait ippool new --for condition=Allocatable=False");
+    assert!(
+        site.run("ipam check")
+            .out
+            .contains("pool new is not used: the older pool pods-v4")
+    );
+    site.prints("delete ipreservation new");
     let check = site.run("ipam check");
     assert!(
         check
@@ -244,10 +287,20 @@ fn what_a_host_does_not_list_is_shown_as_nobodys() {
         who.contains("its host does not list it among what lives, released: in 1"),
         "{who}"
     );
+    assert!(
+        site.prints("who web")
+            .contains("the last list of a host names it")
+    );
     let unknown = site.run(&hand_over.replace("n1", "n9"));
     assert!(
         unknown.code == Some(3) && unknown.err.contains("there is no node n9"),
         "{unknown:?}"
+    );
+    list.as_file().set_modified(std::time::UNIX_EPOCH).unwrap();
+    let stale = site.run(&hand_over);
+    assert!(
+        stale.code == Some(2) && stale.err.contains("write it anew"),
+        "{stale:?}"
     );
 }
 
@@ -347,4 +400,44 @@ fn what_a_node_has_addresses_of_cannot_be_deleted_by_hand() {
         assert!(said.code != Some(0), "{said:?}");
         assert!(said.err.contains("node n1 has addresses of it"), "{said:?}");
     }
+}
+
+#[test]
+fn held_lent_and_resting_addresses_move_to_another_ledger() {
+    let old = Site::new();
+    let config = json!({"apiVersion": "ipam.local.sdn.cozystack.io/v1alpha1", "kind": "IPAMConfig",
+        "metadata": {"name": "default"}, "spec": {"cooldownSeconds": 3600}});
+    let configs = "/apis/ipam.local.sdn.cozystack.io/v1alpha1/ipamconfigs";
+    assert_eq!(
+        old.server.ask("POST", configs, Some(&config)).unwrap().0,
+        201
+    );
+    old.server.wait_until_at_rest().unwrap();
+    let web = "ipam assign web --node n1 --ip 10.244.3.1 --ipv6 1";
+    let addresses = old.prints(web);
+    old.prints("ipam assign borrower --node n2 --ip 10.244.3.2");
+    old.prints("ipam assign gone --node n1 --ip 10.244.3.3");
+    old.prints("ipam release gone");
+
+    let folder = tempfile::tempdir().unwrap();
+    let [file, db] = ["export", "l.db"].map(|name| folder.path().join(name));
+    old.prints(&format!("export -o {}", file.display()));
+    old.prints(&format!("import {} --db {}", file.display(), db.display()));
+    let server = Server::start(&db, &[]);
+    let new = Site { server, folder };
+    new.prints("ipam check");
+    assert_eq!(
+        new.prints("ipam show --blocks"),
+        old.prints("ipam show --blocks")
+    );
+    assert_eq!(new.prints(web), addresses);
+    for last in 1..=3 {
+        let said = new.run(&format!("ipam assign thief --node n1 --ip 10.244.3.{last}"));
+        assert_eq!(said.code, Some(4), "{said:?}");
+    }
+    for node in ["n2", "n1"] {
+        new.prints(&format!("delete node {node}"));
+        new.prints(&format!("ipam release --node {node}"));
+    }
+    wait_for("all blocks go", || new.prints("ipam routes").is_empty());
 }

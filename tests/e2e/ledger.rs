@@ -234,3 +234,18 @@ fn a_quiescent_server_writes_nothing() {
     assert_eq!(server.writes(), last);
     assert!(settled(&server));
 }
+
+#[test]
+fn what_the_api_costs_beside_watches_is_measured() {
+    let words = [
+        "bench",
+        "api",
+        "--addresses=600",
+        "--watches=5",
+        "--seconds=1",
+    ];
+    let said = crate::commands::Said::of(&ipledger_tests::program::cli("", &words));
+    assert_eq!(said.code, Some(0), "{said:?}");
+    assert!(said.out.contains("5 watches are still open"), "{said:?}");
+    assert!(!said.out.contains("got 0 events"), "{said:?}");
+}

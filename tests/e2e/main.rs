@@ -11,6 +11,8 @@ mod bench_store;
 mod blocks;
 mod claiming;
 mod classes;
+#[cfg(feature = "kube")]
+mod clients;
 mod commands;
 mod edit;
 #[cfg(feature = "etcd")]

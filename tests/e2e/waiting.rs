@@ -8,6 +8,8 @@ use tempfile::tempdir;
 
 use ipledger_tests::program::{Claim, Server, api, claim, class, wait_for};
 
+use crate::commands::Ledger;
+
 const CLAIMS: &str = "namespaces/default/ipaddressclaims";
 
 /// How long a claim may wait beside a free address. It takes milliseconds.
@@ -155,4 +157,30 @@ fn a_release_costs_as_many_writes_as_one_claim_needs_however_many_wait() {
         writes_of_a_release("Dual", &["Dual"]).div_ceil(2),
     ];
     assert!(writes.iter().all(|w| *w <= 12), "{writes:?}");
+}
+
+#[test]
+fn wait_ends_with_the_change_that_it_waits_for_or_says_what_is_missing() {
+    let ledger = Ledger::new();
+    assert_eq!(ledger.run("wait claim web").code, Some(3));
+    assert_eq!(ledger.run("wait claim web --for bound").code, Some(2));
+    assert_eq!(
+        ledger.run("wait claim web --for create --timeout 0").code,
+        Some(6)
+    );
+    ledger.create("namespaces/default/ipaddressclaims", &claim("web", "late"));
+    ledger.prints("wait claim/web --for condition=bound=false");
+    let late = ledger.run("wait claim web --timeout 100ms");
+    assert_eq!(late.code, Some(6));
+    assert!(late.err.contains("ClassNotFound"), "{late:?}");
+    std::thread::scope(|scope| {
+        scope.spawn(|| ledger.prints("wait claim web --for delete"));
+        ledger.create("ipaddressclasses", &class("late", &["10.0.0.1"], "Retain"));
+        assert_eq!(
+            ledger.prints("wait claim web"),
+            "ipaddressclaim/default/web condition met\n"
+        );
+        ledger.prints("delete claim web");
+    });
+    ledger.prints("wait address 10.0.0.1 --for phase=Released");
 }

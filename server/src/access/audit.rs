@@ -16,7 +16,7 @@ const LONGEST: u64 = 256 * 1024 * 1024;
 /// A request that may have changed something.
 #[derive(Debug, Serialize)]
 pub(crate) struct Written<'a> {
-    /// The user.
+    /// The user; empty if the sign-in has failed.
     pub(crate) user: &'a str,
     /// From where.
     pub(crate) from: &'a str,
@@ -27,6 +27,9 @@ pub(crate) struct Written<'a> {
     /// The object, or the workload and its addresses; empty where the path says it, or nothing was written.
     #[serde(skip_serializing_if = "str::is_empty")]
     pub(crate) object: &'a str,
+    /// It was only tried.
+    #[serde(rename = "dryRun", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) dry_run: bool,
     /// The status of the answer.
     pub(crate) code: u16,
 }
@@ -54,7 +57,7 @@ impl Audit {
     /// Adds a line. What cannot be written is said in the log of the server.
     pub(crate) fn add(&self, written: &Written<'_>) {
         match written.code {
-            400..=498 => self.refused.add(written),
+            400..=499 => self.refused.add(written),
             _ => self.done.add(written),
         }
     }

@@ -45,7 +45,10 @@ fn only_lists(old: Option<&Object>, new: &Object) -> bool {
     }
     new.metadata.resource_version = old.metadata.resource_version;
     // Who has written what is noted with each write.
-    new.metadata.extra.clone_from(&old.metadata.extra);
+    let managers = old.metadata.extra.get_key_value("managedFields");
+    new.metadata
+        .extra
+        .extend(managers.map(|(name, all)| (name.clone(), all.clone())));
     new == *old
 }
 

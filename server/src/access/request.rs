@@ -87,6 +87,8 @@ pub(crate) struct UserReport {
     pub(crate) subject: String,
     #[serde(default)]
     pub(crate) expires: Option<Timestamp>,
+    #[serde(default)]
+    pub(crate) created_by: String,
     /// Whether the user may sign in now.
     pub(crate) active: bool,
 }
@@ -102,6 +104,7 @@ impl From<&User> for UserReport {
             node: spec.node.clone(),
             subject: spec.subject.clone(),
             expires: spec.expires,
+            created_by: spec.created_by.clone(),
             active: !is_expired(spec),
         }
     }
@@ -201,6 +204,7 @@ impl NewUser {
             },
             node: self.node.clone(),
             subject: self.subject.clone(),
+            created_by: caller.name().to_owned(),
             credentials: credential.into_iter().collect(),
             expires: (!life.is_zero())
                 .then(|| now().plus(life))

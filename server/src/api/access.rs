@@ -1,26 +1,26 @@
 //! Who asks: tokens, client certificates, users, and what somebody may do.
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, HttpBody, to_bytes};
+use axum::body::{Body, HttpBody};
 use axum::extract::{FromRequestParts, Path, Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::Next;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get};
 use axum::{Extension, Json, Router};
-use futures::stream;
+use futures::{TryStreamExt, stream};
 use ipledger_core::api::Role;
 use serde_json::{Value, json};
 use tokio::sync::OwnedSemaphorePermit;
+use tokio::task::JoinError;
 
 use super::body::ObjectBody;
 use super::error::{ApiError, Reason};
-use super::query::Query;
+use super::query::{Query, Run};
 use super::{ApiState, MAX_BODY_BYTES};
 use crate::access::{
     Access, Account, Act, Caller, NewUser, NoUser, SignIn, TooMuch, Turn, UserReport, UsersReport,
@@ -54,24 +54,26 @@ impl LongAnswer {
 
 /// Sends a large answer piece by piece. What keeps it from being too many at once is held until the client has taken the last
 /// one.
-async fn piecewise(response: Response, turn: Turn) -> Response {
-    let is_large = response
-        .body()
-        .size_hint()
-        .exact()
-        .is_some_and(|bytes| bytes > PIECE as u64);
+fn piecewise(response: Response, turn: Turn) -> Response {
+    let is_large = match response.body().size_hint().exact() {
+        Some(bytes) => bytes > PIECE as u64,
+        // A list of several pages. Watches have a limit of their own.
+        None => response.extensions().get::<LongAnswer>().is_some(),
+    };
     if !is_large {
         return response;
     }
     let (mut parts, body) = response.into_parts();
     let held = (turn, parts.extensions.remove::<LongAnswer>());
-    // It is in memory already.
-    let bytes = to_bytes(body, usize::MAX).await.unwrap_or_default();
-    let pieces = (0..bytes.len()).step_by(PIECE).map(move |from| {
+    let pieces = body.into_data_stream().map_ok(move |bytes| {
         let _ = &held;
-        Ok::<_, Infallible>(bytes.slice(from..bytes.len().min(from + PIECE)))
+        let starts = (0..bytes.len()).step_by(PIECE);
+        // Copies, because a slice that waits in the connection would keep the whole in memory.
+        stream::iter(starts.map(move |from| {
+            Ok::<_, axum::Error>(bytes.slice(from..bytes.len().min(from + PIECE)).to_vec())
+        }))
     });
-    Response::from_parts(parts, Body::from_stream(stream::iter(pieces)))
+    Response::from_parts(parts, Body::from_stream(pieces.try_flatten()))
 }
 
 /// So much of an answer is handed to the connection at once.
@@ -96,68 +98,64 @@ pub(super) async fn sign_in(
     State(api): State<ApiState>,
     mut request: Request,
     next: Next,
-) -> Result<Response, ApiError> {
-    let Some(access) = &api.access else {
+) -> Response {
+    let Some(access) = api.access else {
         request.extensions_mut().insert(Caller::Anybody);
-        return Ok(next.run(request).await);
+        return next.run(request).await;
     };
-    if OPEN.contains(&request.uri().path()) {
-        return Ok(next.run(request).await);
+    let (method, uri) = (request.method().clone(), request.uri().clone());
+    if OPEN.contains(&uri.path()) {
+        return next.run(request).await;
     }
     let peer = request.extensions().get::<Peer>().cloned();
-    let account = identify(access, request.headers(), peer.as_ref()).await?;
+    let account = identify(&access, request.headers(), peer.as_ref()).await;
+    let user = account
+        .as_ref()
+        .map_or("", |account| account.name())
+        .to_owned();
+    let admitted = admit(account, &mut request).await;
+    let answer = async move {
+        match admitted {
+            Ok(turn) => piecewise(next.run(request).await, turn),
+            Err(refused) => refused.into_response(),
+        }
+    };
+    let is_review = uri.path().starts_with("/apis/authorization.k8s.io/");
+    if method == Method::GET || method == Method::HEAD || is_review {
+        return answer.await;
+    }
+    // In a task of its own, so that the outcome is noted also if the client does not wait for it.
+    let noted = tokio::spawn(async move {
+        let response = answer.await;
+        let wrote = response.extensions().get::<Wrote>();
+        access.audit.add(&Written {
+            user: &user,
+            from: &peer.map_or_else(String::new, |peer| peer.address.to_string()),
+            method: method.as_str(),
+            path: &uri.path().chars().take(LONGEST_PATH).collect::<String>(),
+            object: wrote.map_or("", |Wrote(what)| what),
+            dry_run: response.extensions().get() == Some(&Run::Dry),
+            code: response.status().as_u16(),
+        });
+        response
+    });
+    let failed = |e: JoinError| ApiError::new(Reason::InternalError, e.to_string()).into_response();
+    noted.await.unwrap_or_else(failed)
+}
+
+/// Waits for the turn of a request, and tells it who asks.
+async fn admit(
+    account: Result<Arc<Account>, ApiError>,
+    request: &mut Request,
+) -> Result<Turn, ApiError> {
+    let account = account?;
     let length = request.headers().get(header::CONTENT_LENGTH);
     let length = length.and_then(|length| length.to_str().ok()?.parse().ok());
     let is_chunked = request.headers().contains_key(header::TRANSFER_ENCODING);
     let length = length.unwrap_or(if is_chunked { MAX_BODY_BYTES as u64 } else { 0 });
     let turn = account.limits.request(length).await?;
-    let method = request.method().clone();
-    let is_review = request
-        .uri()
-        .path()
-        .starts_with("/apis/authorization.k8s.io/");
-    let mut note = (method != Method::GET && method != Method::HEAD && !is_review).then(|| Note {
-        access: Arc::clone(access),
-        user: account.name().to_owned(),
-        from: peer.map_or_else(String::new, |peer| peer.address.to_string()),
-        method,
-        path: request.uri().path().chars().take(LONGEST_PATH).collect(),
-        object: String::new(),
-        code: 499,
-    });
     request.extensions_mut().insert(Caller::User(account));
-    let response = next.run(request).await;
-    if let Some(note) = &mut note {
-        note.code = response.status().as_u16();
-        let wrote = response.extensions().get::<Wrote>();
-        note.object = wrote.map_or_else(String::new, |Wrote(what)| what.clone());
-    }
-    Ok(piecewise(response, turn).await)
-}
-
-/// A line for the audit log. It is written also if the client does not wait for the answer: then the code is 499, and
-/// the write may have happened.
-struct Note {
-    access: Arc<Access>,
-    user: String,
-    from: String,
-    method: Method,
-    path: String,
-    object: String,
-    code: u16,
-}
-
-impl Drop for Note {
-    fn drop(&mut self) {
-        self.access.audit.add(&Written {
-            user: &self.user,
-            from: &self.from,
-            method: self.method.as_str(),
-            path: &self.path,
-            object: &self.object,
-            code: self.code,
-        });
-    }
+    Ok(turn)
 }
 
 async fn identify(

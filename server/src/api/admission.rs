@@ -55,7 +55,9 @@ pub(super) fn read_object(
     validation: FieldValidation,
 ) -> Result<(Object, Warnings), ApiError> {
     let (mut object, warnings) = read_sent(body, target, validation)?;
-    complete(&mut object);
+    if target.has_schema {
+        complete(&mut object);
+    }
     Ok((object, warnings))
 }
 
@@ -74,6 +76,9 @@ pub(super) fn read_sent(
     check_metadata(&body, target)?;
     let mut object = Object::from_value(body).map_err(|e| ApiError::bad_request(e.to_string()))?;
     fit(&mut object, target)?;
+    if !target.has_schema {
+        return Ok((object, Warnings::default()));
+    }
     let unknown = validate::unknown_fields(&object);
     let mut warnings = Warnings::default();
     match validation {

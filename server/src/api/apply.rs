@@ -61,7 +61,7 @@ pub(super) async fn apply(
             None => {
                 target.check_creation()?;
                 match store_new(api, &target.caller, object, run).await {
-                    Ok(created) => return Ok(answer(StatusCode::CREATED, created, warnings)),
+                    Ok(created) => return Ok(answer(StatusCode::CREATED, created, warnings, run)),
                     Err(e) => Err(e),
                 }
             }
@@ -71,11 +71,11 @@ pub(super) async fn apply(
                 }
                 let meant = config.revision();
                 object.metadata.resource_version = meant.or(current.revision());
-                write_over(&*api.store, &target.caller, current, object, part, run).await
+                write_over(api, &target.caller, current, object, part, run).await
             }
         };
         match written {
-            Ok(stored) => return Ok(answer(StatusCode::OK, stored, warnings)),
+            Ok(stored) => return Ok(answer(StatusCode::OK, stored, warnings, run)),
             // Somebody else has written meanwhile.
             Err(WriteError::Store(
                 StoreError::Conflict { .. } | StoreError::AlreadyExists { .. },

@@ -150,7 +150,7 @@ impl FromRequest<ApiState> for PatchBody {
         };
         let form = media_type(request.headers(), types)?;
         let parse = match form {
-            MediaType::ApplyPatch => yaml,
+            MediaType::ApplyPatch => json_or_yaml,
             _ => json,
         };
         let patch = parsed(receive(request, state).await?, parse).await?;
@@ -171,6 +171,23 @@ impl FromRequest<ApiState> for PatchBody {
             _ => PatchBody::Change(Change::Merge(patch)),
         })
     }
+}
+
+/// The request with a changed body. One that cannot be read stays as it is, for the handler to refuse.
+pub(super) async fn rewritten(
+    request: Request,
+    state: &ApiState,
+    change: fn(&mut Value),
+) -> Result<Request, ApiError> {
+    let (parts, body) = request.into_parts();
+    let mut bytes = receive(Request::from_parts(parts.clone(), body), state).await?;
+    if !bytes.is_empty()
+        && let Ok(mut value) = parsed(bytes.clone(), json_or_yaml).await
+    {
+        change(&mut value);
+        bytes = value.to_string().into();
+    }
+    Ok(Request::from_parts(parts, bytes.into()))
 }
 
 fn media_type(headers: &HeaderMap, accepted: &[MediaType]) -> Result<MediaType, ApiError> {
@@ -252,6 +269,11 @@ fn json(bytes: &[u8]) -> Result<Value, ApiError> {
         ApiError::bad_request(format!("the body is not JSON that can be read: {text}"))
     })?;
     bounded(value)
+}
+
+/// Clients send JSON where the content type says YAML, and the JSON parser is much faster.
+fn json_or_yaml(bytes: &[u8]) -> Result<Value, ApiError> {
+    json(bytes).or_else(|_| yaml(bytes))
 }
 
 fn yaml(bytes: &[u8]) -> Result<Value, ApiError> {

@@ -1,16 +1,25 @@
 //! What clients ask before anything else: groups, versions, resources.
 
+use axum::http::{HeaderMap, header};
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use ipledger_core::api::Kind;
 use serde_json::{Value, json};
 
-use super::ApiState;
+use super::table::prefers;
+use super::{ApiState, events};
+
+/// The parameters of the media type of aggregated discovery, which tells everything in one answer.
+const AGGREGATED: [&str; 3] = ["g=apidiscovery.k8s.io", "v=v2", "as=APIGroupDiscoveryList"];
 
 pub(super) fn router() -> Router<ApiState> {
     let mut router = Router::new()
-        .route("/api", get(async || Json(core_versions())))
-        .route("/apis", get(async || Json(group_list())))
+        .route("/api", get(async |headers: HeaderMap| root(&headers, true)))
+        .route(
+            "/apis",
+            get(async |headers: HeaderMap| root(&headers, false)),
+        )
         .route("/version", get(async || Json(version())));
     for (group, version) in group_versions() {
         if group.is_empty() {
@@ -31,11 +40,54 @@ pub(super) fn router() -> Router<ApiState> {
     router
 }
 
+/// Each kind with the group under which it is served. Events have two.
+pub(super) fn served() -> impl Iterator<Item = (&'static str, Kind)> {
+    let own = Kind::OFFERED.into_iter().map(|kind| (kind.group(), kind));
+    own.chain([(events::GROUP, Kind::Event)])
+}
+
+/// `/api` with the core group, or `/apis` with all others.
+fn root(headers: &HeaderMap, is_core: bool) -> Response {
+    if !prefers(headers, AGGREGATED) {
+        return Json(if is_core {
+            core_versions()
+        } else {
+            group_list()
+        })
+        .into_response();
+    }
+    let groups = group_versions()
+        .into_iter()
+        .filter(|(group, _)| group.is_empty() == is_core);
+    let groups = groups.map(|(group, version)| {
+        let resources: Vec<Value> = kinds(group, version).map(|kind| aggregated(group, kind)).collect();
+        json!({"metadata": {"name": group}, "versions": [{"version": version, "resources": resources, "freshness": "Current"}]})
+    });
+    let list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {},
+        "items": groups.collect::<Vec<_>>()});
+    let media_type = format!("application/json;{}", AGGREGATED.join(";"));
+    ([(header::CONTENT_TYPE, media_type)], list.to_string()).into_response()
+}
+
+fn aggregated(group: &str, kind: Kind) -> Value {
+    let answer = json!({"group": group, "version": kind.version(), "kind": kind.name()});
+    let (main, status) = resources(group, kind);
+    let status = status.map(
+        |status| json!({"subresource": "status", "responseKind": answer, "verbs": status["verbs"]}),
+    );
+    json!({"resource": main["name"], "singularResource": main["singularName"], "responseKind": answer,
+        "scope": if kind.namespaced() { "Namespaced" } else { "Cluster" }, "verbs": main["verbs"],
+        "shortNames": main["shortNames"], "categories": main["categories"], "subresources": Vec::from_iter(status)})
+}
+
+pub(super) fn kinds(group: &str, version: &str) -> impl Iterator<Item = Kind> {
+    served().filter_map(move |(g, kind)| ((g, kind.version()) == (group, version)).then_some(kind))
+}
+
 /// Each group with its version, once.
 pub(super) fn group_versions() -> Vec<(&'static str, &'static str)> {
-    let mut all: Vec<_> = Kind::OFFERED
-        .iter()
-        .map(|k| (k.group(), k.version()))
+    let mut all: Vec<_> = served()
+        .map(|(group, kind)| (group, kind.version()))
         .collect();
     all.sort_unstable();
     all.dedup();
@@ -71,10 +123,11 @@ fn group_entry(group: &str, version: &str) -> Value {
 }
 
 fn resource_list(group: &str, version: &str) -> Value {
-    let kinds = Kind::OFFERED
-        .into_iter()
-        .filter(|k| (k.group(), k.version()) == (group, version));
-    let resources: Vec<Value> = kinds.flat_map(resources).collect();
+    let resources = kinds(group, version).map(|kind| resources(group, kind));
+    let resources: Vec<Value> = resources
+        .flat_map(|(main, status)| [Some(main), status])
+        .flatten()
+        .collect();
     let name = match group {
         "" => version.to_owned(),
         group => format!("{group}/{version}"),
@@ -83,17 +136,15 @@ fn resource_list(group: &str, version: &str) -> Value {
 }
 
 /// A kind and its `status`. The verbs are those of the router.
-fn resources(kind: Kind) -> [Value; 2] {
+fn resources(group: &str, kind: Kind) -> (Value, Option<Value>) {
     let short = Some(kind.short_name()).filter(|name| !name.is_empty());
-    [
-        json!({"name": kind.plural(), "singularName": kind.singular(), "kind": kind.name(),
-            "namespaced": kind.namespaced(), "shortNames": Vec::from_iter(short),
-            "categories": Vec::from_iter((!kind.is_built_in()).then_some("ipledger")),
-            "verbs": ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]}),
-        json!({"name": format!("{}/status", kind.plural()), "singularName": "",
-            "kind": kind.name(), "namespaced": kind.namespaced(),
-            "verbs": ["get", "patch", "update"]}),
-    ]
+    let main = json!({"name": kind.plural(), "singularName": kind.singular(), "kind": kind.name(),
+        "namespaced": kind.namespaced(), "shortNames": Vec::from_iter(short),
+        "categories": Vec::from_iter((!kind.is_built_in()).then_some("ipledger")),
+        "verbs": ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]});
+    let status = json!({"name": format!("{}/status", kind.plural()), "singularName": "",
+        "kind": kind.name(), "namespaced": kind.namespaced(), "verbs": ["get", "patch", "update"]});
+    (main, (group == kind.group()).then_some(status))
 }
 
 /// The Kubernetes version whose conventions are followed, with ours as build metadata.

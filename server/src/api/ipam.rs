@@ -5,18 +5,18 @@ use std::collections::BTreeSet;
 use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
-use ipledger_core::api::{IPAddressClassSpec, Key, Kind, NodeSpec};
+use ipledger_core::api::{Key, Kind, NodeSpec};
 use ipledger_core::blocks::{Assign, Blocks, Place, Refused, Release, Reply, Request, Usage};
 use ipledger_core::gc::Rule;
-use ipledger_core::net::{AddressError, Ip, IpRange, RangeSet};
-use ipledger_core::store::{ReadAt, StoreExt};
-use ipledger_drivers::range;
+use ipledger_core::net::{AddressError, Ip, IpRange};
+use ipledger_core::store::{ListOptions, ReadAt, StoreError, StoreExt};
 use serde::de::DeserializeOwned;
 
 use super::ApiState;
 use super::access::Wrote;
 use super::body::ObjectBody;
 use super::error::{ApiError, Reason};
+use super::overlap;
 use super::query::Query;
 use crate::access::Caller;
 use crate::ipam::openapi;
@@ -343,7 +343,11 @@ fn silent(api: &ApiState) -> Option<String> {
     })
 }
 
-async fn leaks(State(api): State<ApiState>, caller: Caller) -> Result<Json<LeaksReport>, ApiError> {
+async fn leaks(
+    State(api): State<ApiState>,
+    caller: Caller,
+    query: Query,
+) -> Result<Json<LeaksReport>, ApiError> {
     must_see_all(&caller)?;
     let collector = (api.collector)().ok_or_else(|| {
         let message =
@@ -361,6 +365,10 @@ async fn leaks(State(api): State<ApiState>, caller: Caller) -> Result<Json<Leaks
     Ok(Json(LeaksReport {
         uptime_seconds: collector.uptime().as_secs(),
         leaks: leaks.collect(),
+        kept: query
+            .text("node")
+            .map(|node| collector.kept(node))
+            .unwrap_or_default(),
     }))
 }
 
@@ -371,32 +379,34 @@ async fn problems(api: &ApiState, usage: &Usage) -> Result<Vec<String>, ApiError
         let again = Usage::read(&*api.store).await?.problems();
         problems.retain(|problem| again.iter().any(|other| other.to_string() == *problem));
     }
-    problems.extend(shared_with_classes(api, usage).await?);
+    problems.extend(overlaps(api, usage).await?);
     Ok(problems)
 }
 
-/// Classes of the range driver that hand out addresses of pools. Neither knows what the other one has given.
-async fn shared_with_classes(api: &ApiState, usage: &Usage) -> Result<Vec<String>, ApiError> {
+/// Pools that share addresses with an older pool, or with a class of the range driver.
+async fn overlaps(api: &ApiState, usage: &Usage) -> Result<Vec<String>, StoreError> {
     let mut problems = Vec::new();
-    for class in api.store.list_all::<IPAddressClassSpec>().await? {
-        let parameters = range::Parameters::parse(class.spec.parameters.as_ref());
-        let Some(parameters) = parameters
-            .ok()
-            .filter(|_| class.spec.provisioner == range::NAME)
-        else {
-            continue;
-        };
-        for pool in &usage.pools {
-            let both = pool
-                .range()
-                .is_some_and(|range| parameters.usable.overlaps(&RangeSet::from_ranges([range])));
-            if both {
-                problems.push(format!(
-                    "class {} and pool {} hand out the same addresses; take them out of one of the two",
-                    class.metadata.name, pool.metadata.name
-                ));
-            }
-        }
+    for pool in &usage.pools {
+        let mut conditions = pool.status.iter().flat_map(|status| &status.conditions);
+        let unused = conditions.find(|condition| condition.reason == "Overlaps");
+        problems.extend(
+            unused.map(|why| format!("pool {} is not used: {}", pool.metadata.name, why.message)),
+        );
+    }
+    for class in api
+        .store
+        .list(Kind::IPAddressClass, &ListOptions::default())
+        .await?
+        .items
+    {
+        let found = overlap::first(&*api.store, class.kind, &overlap::addresses(&class)).await?;
+        problems.extend(found.map(|(pool, shared)| {
+            let (class, pool) = (class.metadata.name, pool.name);
+            format!(
+                "class {class} and pool {pool} hand out the same addresses ({shared}); {}",
+                overlap::ADVICE
+            )
+        }));
     }
     Ok(problems)
 }

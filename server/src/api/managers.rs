@@ -17,7 +17,11 @@ pub(super) const FIELD: &str = "managedFields";
 /// Who has set what was there before.
 const BEFORE: &str = "before-first-apply";
 /// What kubectl has applied from the client's side.
-const LAST: &str = "kubectl.kubernetes.io/last-applied-configuration";
+pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// A longer manifest is not noted there, so that other annotations have room. In bytes.
+const LONGEST_NOTE: usize = 100 * 1024;
+/// The name under which `ipledger apply` sets fields.
+pub(crate) const OWN_MANAGER: &str = "ipledger";
 /// What the server sets, and what says which object is meant.
 const OF_THE_SERVER: [&str; 9] = [
     "creationTimestamp",
@@ -126,6 +130,39 @@ impl Managers {
         }
     }
 
+    /// Before `ipledger apply`. A line that is taken out of its manifest has to leave the object, also if a create, an edit
+    /// or an apply from a client's side had set the same. Other managers share such a field, as in Kubernetes.
+    fn take_over(&mut self, own: &Manager, current: &Object, wanted: &Fields, now: Timestamp) {
+        let is_first = !self
+            .0
+            .iter()
+            .any(|other| other.operation == Operation::Apply);
+        let of = |object: &Object| {
+            fields::of(&writable(object, Part::Main), fields::schema(object.kind))
+        };
+        let last = current.metadata.annotation(LAST_APPLIED);
+        let is_parameter = |path: &Path| is_below(path, ["f:spec", "f:parameters"]);
+        let inherited = match last.and_then(|text| serde_json::from_str(text).ok()) {
+            Some(last) => of(&last),
+            // Parameters are opaque: only a manifest can say which of them are no longer wanted.
+            None if is_first && wanted.iter().any(is_parameter) => {
+                of(current).into_iter().filter(is_parameter).collect()
+            }
+            None => Fields::new(),
+        };
+        let taken = &inherited | wanted;
+        for other in self
+            .0
+            .iter_mut()
+            .filter(|other| other.operation == Operation::Update)
+        {
+            other.put(&(&fields::read(&other.fields) - &taken), now);
+        }
+        if let Some(own) = self.find_or_add(own.clone()) {
+            own.put(&(&fields::read(&own.fields) | &inherited), now);
+        }
+    }
+
     fn find_or_add(&mut self, wanted: Manager) -> Option<&mut Manager> {
         if !self.0.iter().any(|manager| manager.is(&wanted)) {
             self.0.push(wanted.clone());
@@ -222,7 +259,7 @@ pub(super) fn apply(
 
     let before = current.unwrap_or(config).to_value();
     let mut managers = current.and_then(Managers::of).unwrap_or_default();
-    if let Some(current) = current.filter(|_| managers.0.is_empty()) {
+    if let Some(current) = current.filter(|_| managers.0.is_empty() && !wanted.is_empty()) {
         let mut first = Manager::new(BEFORE, Operation::Update, config, Part::Main);
         let mut all = fields::of(&writable(current, Part::Main), schema);
         all.retain(|path| !is_of_controllers(path));
@@ -253,6 +290,10 @@ pub(super) fn apply(
     }
     managers.take(&changed, &own, now);
 
+    let is_own_apply = name == OWN_MANAGER && part == Part::Main;
+    if let Some(current) = current.filter(|_| is_own_apply) {
+        managers.take_over(&own, current, &wanted, now);
+    }
     let others = managers.0.iter().filter(|other| !other.is(&own));
     let others: Fields = others
         .flat_map(|other| fields::read(&other.fields))
@@ -264,17 +305,23 @@ pub(super) fn apply(
             all.any(|other| other.starts_with(path))
         };
         for path in fields::read(&own.fields).difference(&wanted) {
-            if !is_wanted(path) {
+            if !is_wanted(path) && (!is_own_apply || !is_finalizer_of_the_ledger(path)) {
                 fields::remove(&mut after, path);
             }
+        }
+        // The core has added the uid to the name that was applied. Alone it names nobody.
+        if after
+            .pointer("/spec/claimRef")
+            .is_some_and(|claim| claim["name"].is_null())
+        {
+            fields::remove(&mut after, &["f:spec", "f:claimRef"].map(str::to_owned));
         }
         // An object that was emptied may be wanted empty.
         fields::merge(&mut after, &sets, schema);
         own.put(&wanted, now);
     }
-    if !allowed.is_null() {
-        let text = config.to_value().to_string();
-        after["metadata"]["annotations"][LAST] = json!(text);
+    if is_own_apply || !allowed.is_null() {
+        note_for_clients(&mut after, config);
     }
     managers.0.retain(|manager| manager.fields != json!({}));
     after["metadata"][FIELD] = json!(managers.0);
@@ -283,8 +330,32 @@ pub(super) fn apply(
 
 /// What kubectl has applied from the client's side: from the server's side it goes on with that, without a conflict.
 fn applied_by_kubectl(current: Option<&Object>, name: &str) -> Value {
-    let last = current.and_then(|current| current.metadata.annotation(LAST));
+    let last = current.and_then(|current| current.metadata.annotation(LAST_APPLIED));
     let last = last.filter(|_| name == "kubectl");
     last.and_then(|text| serde_json::from_str(text).ok())
         .unwrap_or_default()
+}
+
+fn is_below(path: &Path, start: [&str; 2]) -> bool {
+    path.iter().take(start.len()).eq(start)
+}
+
+/// A manifest has these only because a server has printed it.
+fn is_finalizer_of_the_ledger(path: &Path) -> bool {
+    is_below(path, ["f:metadata", "f:finalizers"])
+        && path.last().is_some_and(|name| name.contains(GROUP))
+}
+
+/// Keeps the record of an earlier apply from a client's side current, so that the next one removes the right fields.
+fn note_for_clients(object: &mut Value, config: &Object) {
+    let Some(Value::Object(annotations)) = object.pointer_mut("/metadata/annotations") else {
+        return;
+    };
+    let mut config = config.clone();
+    config.metadata.uid.clear();
+    config.metadata.resource_version = None;
+    let text = config.to_value().to_string();
+    if annotations.remove(LAST_APPLIED).is_some() && text.len() <= LONGEST_NOTE {
+        annotations.insert(LAST_APPLIED.to_owned(), text.into());
+    }
 }

@@ -6,11 +6,13 @@
 //! | who asks, and from where; what he may do | `access`, `guard`, `reviews` |
 //! | query parameters, bodies | `query`, `body`, `json` |
 //! | what is pruned, defaulted and refused on the way in | `admission` |
-//! | get and list, also as tables; watch; create, replace and delete | `read`, `table`, `watch`, `write` |
+//! | get and list, also as tables; watch; create, replace and delete | `read`, `list`, `table`, `watch`, `write` |
 //! | patches: merge and JSON patch, strategic merge patch, server-side apply | `patch`, `strategic`, `apply` |
 //! | who has set which field | `managers`, `fields` |
+//! | events under their second name, `events.k8s.io` | `events` |
 //! | where the objects of a namespace are refused | `namespaces` |
 //! | what may not be done to an address that a claim holds | `held` |
+//! | why a class and a pool cannot share addresses | `overlap` |
 //! | the code and reason of an error | `error` |
 //! | what `/ipam/v1/` does with blocks | `ipam` |
 //! | who had an address before | `history` |
@@ -33,6 +35,7 @@ mod apply;
 mod body;
 mod discovery;
 mod error;
+mod events;
 mod fields;
 mod guard;
 mod health;
@@ -40,9 +43,11 @@ mod held;
 mod history;
 mod ipam;
 mod json;
+mod list;
 mod managers;
 mod namespaces;
 mod openapi;
+mod overlap;
 mod patch;
 mod query;
 mod read;
@@ -70,6 +75,7 @@ use crate::connections::Routes;
 use crate::events::{Events, WithEvents};
 
 pub(crate) use access::Peer;
+pub(crate) use managers::{LAST_APPLIED, OWN_MANAGER};
 
 /// Largest request body in bytes, as in Kubernetes.
 pub const MAX_BODY_BYTES: usize = 3 * 1024 * 1024;
@@ -91,6 +97,8 @@ pub struct ApiState {
     node: Option<String>,
     /// How it is known who asks; without it, anybody on this machine may do everything.
     access: Option<Arc<Access>>,
+    /// Whether objects are pruned, defaulted and validated by the schemas of their kinds.
+    schemas: bool,
 }
 
 impl ApiState {
@@ -105,7 +113,16 @@ impl ApiState {
             collector: Arc::new(|| None),
             node: None,
             access: None,
+            schemas: true,
         }
+    }
+
+    /// Creates and updates keep any field, as on a Kubernetes API server whose definitions have no schemas. The Store
+    /// contract is tested on both in this form, because a store preserves whatever it is given. `serve` never does this.
+    #[must_use]
+    pub fn without_schemas(mut self) -> ApiState {
+        self.schemas = false;
+        self
     }
 
     /// Events are kept there, and not in the ledger.
@@ -190,8 +207,15 @@ pub fn router(state: ApiState) -> Router {
         .merge(reviews::router())
         .merge(history::router());
     for kind in Kind::OFFERED {
-        router = router.merge(kind_router(kind));
+        router = router.merge(kind_router(kind, &kind.api_path(), true));
     }
+    let translate = middleware::from_fn_with_state(state.clone(), events::translate);
+    let events = kind_router(
+        Kind::Event,
+        &format!("/apis/{}", events::API_VERSION),
+        false,
+    );
+    router = router.merge(events.route_layer(translate));
     for_this_machine(router, state)
 }
 
@@ -229,8 +253,7 @@ pub(crate) fn probes(state: ApiState) -> Routes {
     }
 }
 
-fn kind_router(kind: Kind) -> Router<ApiState> {
-    let base = kind.api_path();
+fn kind_router(kind: Kind, base: &str, has_status: bool) -> Router<ApiState> {
     let plural = kind.plural();
     let scope = if kind.namespaced() {
         "/namespaces/{namespace}"
@@ -245,8 +268,10 @@ fn kind_router(kind: Kind) -> Router<ApiState> {
                 .post(write::create)
                 .delete(write::delete_all),
         )
-        .route(&format!("{collection}/{{name}}"), object())
-        .route(&format!("{collection}/{{name}}/status"), status());
+        .route(&format!("{collection}/{{name}}"), object());
+    if has_status {
+        router = router.route(&format!("{collection}/{{name}}/status"), status());
+    }
     if kind.namespaced() {
         router = router.route(&format!("{base}/{plural}"), get(read::collection));
     }

@@ -2,6 +2,7 @@
 //! server itself checks the fields of an object.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::LazyLock;
 
 use axum::http::header;
 use axum::response::IntoResponse;
@@ -12,14 +13,17 @@ use prost::Message;
 use serde_json::{Map, Value, json};
 
 use super::ApiState;
-use super::discovery::group_versions;
+use super::discovery::{group_versions, kinds};
+use super::events;
 
 /// What Kubernetes calls the schema of the metadata.
 const METADATA: &str = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
 pub(super) fn router() -> Router<ApiState> {
+    // kubectl asks for it with each command, and it takes all documents to make it.
+    static INDEX: LazyLock<Value> = LazyLock::new(index);
     let mut router = Router::new()
-        .route("/openapi/v3", get(async || Json(index())))
+        .route("/openapi/v3", get(async || Json(&*INDEX)))
         .route("/openapi/v2", get(async || old_document()));
     for (group, version) in group_versions() {
         let path = format!("/openapi/v3/{}", folder(group, version));
@@ -80,11 +84,10 @@ fn index() -> Value {
 fn document(group: &str, version: &str) -> Value {
     let (mut paths, mut schemas) = (Map::new(), Map::new());
     schemas.insert(METADATA.to_owned(), metadata());
-    let all = Kind::OFFERED.into_iter();
-    for kind in all.filter(|kind| (kind.group(), kind.version()) == (group, version)) {
-        let name = schema_name(kind);
-        paths.extend(operations(kind, &json!({"$ref": reference(&name)})));
-        schemas.insert(name, schema(kind));
+    for kind in kinds(group, version) {
+        let name = schema_name(group, kind);
+        paths.extend(operations(group, kind, &json!({"$ref": reference(&name)})));
+        schemas.insert(name, schema(group, kind));
     }
     json!({"openapi": "3.0.0", "info": {"title": "ipledger", "version": env!("CARGO_PKG_VERSION")},
         "paths": paths, "components": {"schemas": schemas}})
@@ -95,31 +98,30 @@ fn reference(schema: &str) -> String {
 }
 
 /// The group backwards, the version and the kind, as Kubernetes does.
-fn schema_name(kind: Kind) -> String {
-    let group = kind
-        .group()
-        .split('.')
-        .rev()
-        .filter(|part| !part.is_empty());
+fn schema_name(group: &str, kind: Kind) -> String {
+    let group = group.split('.').rev().filter(|part| !part.is_empty());
     let parts: Vec<&str> = group.chain([kind.version(), kind.name()]).collect();
     parts.join(".")
 }
 
-fn identity(kind: Kind) -> Value {
-    json!({"group": kind.group(), "version": kind.version(), "kind": kind.name()})
+fn identity(group: &str, kind: Kind) -> Value {
+    json!({"group": group, "version": kind.version(), "kind": kind.name()})
 }
 
-fn schema(kind: Kind) -> Value {
+fn schema(group: &str, kind: Kind) -> Value {
     let mut definition = crd::definition(kind);
     let mut schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"].take();
     schema["properties"]["metadata"] = json!({"allOf": [{"$ref": reference(METADATA)}],
         "default": {}, "description": "Name, namespace, labels and the like."});
-    schema["x-kubernetes-group-version-kind"] = json!([identity(kind)]);
+    if group == events::GROUP {
+        events::translate_schema(&mut schema);
+    }
+    schema["x-kubernetes-group-version-kind"] = json!([identity(group, kind)]);
     schema
 }
 
 /// What can be done with the objects of a kind, by path.
-fn operations(kind: Kind, object: &Value) -> [(String, Value); 2] {
+fn operations(group: &str, kind: Kind, object: &Value) -> [(String, Value); 2] {
     let checks = json!([
         {"name": "fieldValidation", "in": "query", "schema": {"type": "string"},
             "description": "What is done about unknown fields: Ignore, Warn or Strict."},
@@ -127,7 +129,7 @@ fn operations(kind: Kind, object: &Value) -> [(String, Value); 2] {
             "description": "With All, nothing is stored."},
     ]);
     let one = |action: &str, parameters: &Value| {
-        json!({"x-kubernetes-action": action, "x-kubernetes-group-version-kind": identity(kind),
+        json!({"x-kubernetes-action": action, "x-kubernetes-group-version-kind": identity(group, kind),
             "parameters": parameters, "responses": {"200": {"description": "OK",
                 "content": {"application/json": {"schema": object}}}}})
     };
@@ -137,7 +139,11 @@ fn operations(kind: Kind, object: &Value) -> [(String, Value); 2] {
     } else {
         ""
     };
-    let collection = format!("{}{scope}/{}", kind.api_path(), kind.plural());
+    let collection = format!(
+        "/{}{scope}/{}",
+        folder(group, kind.version()),
+        kind.plural()
+    );
     let of_object = json!({"get": one("get", &none), "put": one("put", &checks),
         "patch": one("patch", &checks), "delete": one("delete", &none)});
     [

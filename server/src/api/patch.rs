@@ -70,7 +70,9 @@ async fn carry_out(
         let current = api.store.get(&target.key(), ReadAt::Latest).await?;
         // What only the stored object has is not the patch's mistake.
         let mut known = current.clone();
-        validate::prune_unknown(&mut known);
+        if target.has_schema {
+            validate::prune_unknown(&mut known);
+        }
         let mut patched = known.to_value();
         match patch {
             Change::Merge(patch) => merge(&mut patched, patch),
@@ -91,8 +93,8 @@ async fn carry_out(
             object.metadata.resource_version = current.revision();
         }
         managers::note(&current, &mut object, &target.manager, part);
-        match write_over(&*api.store, &target.caller, &current, object, part, run).await {
-            Ok(stored) => return Ok(answer(StatusCode::OK, stored, warnings)),
+        match write_over(api, &target.caller, &current, object, part, run).await {
+            Ok(stored) => return Ok(answer(StatusCode::OK, stored, warnings, run)),
             Err(WriteError::Store(StoreError::Conflict { .. })) if any_state && tries < TRIES => {
                 tries += 1;
             }

@@ -79,8 +79,9 @@ impl Query {
     /// `None` if the parameter is absent.
     pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, ApiError> {
         match self.text(name) {
-            Some("1") => Ok(Some(true)),
-            Some("0") => Ok(Some(false)),
+            // The Python client writes them with capitals.
+            Some("1" | "True") => Ok(Some(true)),
+            Some("0" | "False") => Ok(Some(false)),
             _ => self.parsed(name, "true or false"),
         }
     }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::ApiState;
 use super::body::ReviewBody;
+use super::discovery::served;
 use super::error::ApiError;
 use crate::access::{Act, Caller, Verb};
 
@@ -25,8 +26,8 @@ async fn access(caller: Caller, ReviewBody(mut review): ReviewBody) -> Response 
     let asked = review.pointer("/spec/resourceAttributes").cloned();
     let asked = asked.unwrap_or_default();
     let text = |name: &str| asked.get(name).and_then(Value::as_str).unwrap_or_default();
-    let mut kinds = Kind::OFFERED.into_iter();
-    let kind = kinds.find(|k| k.plural() == text("resource") && k.group() == text("group"));
+    let kind =
+        served().find(|(group, kind)| (*group, kind.plural()) == (text("group"), text("resource")));
     let is_meant = |verb: &Verb| match text("verb") {
         "*" => true,
         "deletecollection" => *verb == Verb::Delete,
@@ -43,7 +44,7 @@ async fn access(caller: Caller, ReviewBody(mut review): ReviewBody) -> Response 
         })
     };
     let allowed = match kind {
-        Some(kind) if !verbs.is_empty() => verbs.iter().all(|verb| may(kind, *verb)),
+        Some((_, kind)) if !verbs.is_empty() => verbs.iter().all(|verb| may(kind, *verb)),
         _ if review.pointer("/spec/nonResourceAttributes/path") == Some(&json!("/metrics")) => {
             caller.sees_all()
         }

@@ -1,17 +1,18 @@
-//! Tables, which `kubectl get` asks for.
+//! Tables, as `kubectl get` and `ipledger get` ask for them. Their columns are in [`crate::tables`].
 
 use std::time::SystemTime;
 
 use axum::http::{HeaderMap, header};
-use ipledger_core::api::{Column, Kind, Object, Timestamp};
+use ipledger_core::api::{Kind, Object, Timestamp};
 use serde_json::{Value, json};
 
 use super::error::ApiError;
 use super::query::Query;
+use crate::tables::Columns;
 
 /// What stands in each row beside the cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Beside {
+enum Beside {
     Nothing,
     Metadata,
     Object,
@@ -21,7 +22,7 @@ pub(super) enum Beside {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
     Objects,
-    Table(Beside),
+    Table(Table),
 }
 
 impl Form {
@@ -30,20 +31,10 @@ impl Form {
     /// # Errors
     /// `includeObject` is none of those that there are.
     pub(super) fn of(headers: &HeaderMap, query: &Query) -> Result<Form, ApiError> {
-        let accepted = headers.get(header::ACCEPT).and_then(|v| v.to_str().ok());
-        let first = accepted.unwrap_or_default().split(',').next();
-        let parts: Vec<&str> = first
-            .unwrap_or_default()
-            .split(';')
-            .map(str::trim)
-            .collect();
-        if !["as=Table", "v=v1", "g=meta.k8s.io"]
-            .iter()
-            .all(|part| parts.contains(part))
-        {
+        if !prefers(headers, ["as=Table", "v=v1", "g=meta.k8s.io"]) {
             return Ok(Form::Objects);
         }
-        Ok(Form::Table(match query.text("includeObject") {
+        let beside = match query.text("includeObject") {
             Some("None") => Beside::Nothing,
             None | Some("" | "Metadata") => Beside::Metadata,
             Some("Object") => Beside::Object,
@@ -53,53 +44,55 @@ impl Form {
                     "includeObject: {other:?}; {known}"
                 )));
             }
-        }))
+        };
+        let columns = match query.flag("explained")? {
+            Some(true) => Columns::Explained,
+            _ => Columns::Defined,
+        };
+        Ok(Form::Table(Table { beside, columns }))
     }
 }
 
-/// The columns that the definition of the kind names, as a table of Kubernetes has them.
-pub(super) fn columns(kind: Kind) -> Value {
-    let column = |name: &str, kind: &str, format: &str, about: &str, priority: u8| json!({"name": name, "type": kind, "format": format, "description": about, "priority": priority});
-    let own = kind
-        .definition()
-        .columns
-        .iter()
-        .map(|c: &Column| column(c.name, "string", "", c.description, u8::from(c.wide)));
-    let name = column("Name", "string", "name", "Its name.", 0);
-    let age = column("Age", "date", "", "How long ago it was created.", 0);
-    [name].into_iter().chain(own).chain([age]).collect()
+/// Whether the first media type that a client accepts has these parameters.
+pub(super) fn prefers(headers: &HeaderMap, parameters: [&str; 3]) -> bool {
+    let accepted = headers.get(header::ACCEPT).and_then(|v| v.to_str().ok());
+    let first = accepted
+        .and_then(|all| all.split(',').next())
+        .unwrap_or_default();
+    let has = |wanted| first.split(';').any(|part| part.trim() == wanted);
+    parameters.into_iter().all(has)
 }
 
-/// A table of objects, with its head or for one whose head was sent before.
-pub(super) fn table(columns: Value, metadata: Value, objects: &[Object], beside: Beside) -> Value {
-    let now = Timestamp::from(SystemTime::now());
-    let rows: Vec<Value> = objects
-        .iter()
-        .map(|object| row(object, beside, now))
-        .collect();
-    json!({"kind": "Table", "apiVersion": "meta.k8s.io/v1", "metadata": metadata,
-        "columnDefinitions": columns, "rows": rows})
+/// The table that a client asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Table {
+    beside: Beside,
+    columns: Columns,
 }
 
-fn row(object: &Object, beside: Beside, now: Timestamp) -> Value {
-    let value = object.to_value();
-    let own = object
-        .kind
-        .definition()
-        .columns
-        .iter()
-        .map(|c| c.text(&value));
-    let created = object.metadata.creation_timestamp;
-    let age = created.map_or_else(String::new, |created| created.age(now));
-    let name = object.metadata.name.clone();
-    let cells: Vec<String> = [name].into_iter().chain(own).chain([age]).collect();
-    let object = match beside {
-        Beside::Nothing => return json!({"cells": cells}),
-        Beside::Object => value,
-        Beside::Metadata => {
-            json!({"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1",
-                "metadata": value["metadata"]})
+impl Table {
+    /// The table without rows and metadata.
+    pub(super) fn head(self, kind: Kind) -> Value {
+        json!({"kind": "Table", "apiVersion": "meta.k8s.io/v1", "columnDefinitions": self.columns.heads(kind)})
+    }
+
+    /// The table of one object.
+    pub(super) fn of(self, object: &Object) -> Value {
+        let mut table = self.head(object.kind);
+        table["metadata"] = json!({"resourceVersion": object.revision()});
+        table["rows"] = Value::Array(vec![self.row(object)]);
+        table
+    }
+
+    pub(super) fn row(self, object: &Object) -> Value {
+        let cells = self
+            .columns
+            .cells(object, Timestamp::from(SystemTime::now()));
+        match self.beside {
+            Beside::Nothing => json!({"cells": cells}),
+            Beside::Object => json!({"cells": cells, "object": object}),
+            Beside::Metadata => json!({"cells": cells, "object": {
+                "kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": object.metadata}}),
         }
-    };
-    json!({"cells": cells, "object": object})
+    }
 }

@@ -7,6 +7,7 @@ use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::store::FieldError;
 use ipledger_core::store::rules::check_namespace;
 
+use super::ApiState;
 use super::access::forbidden;
 use super::error::{ApiError, Reason};
 use super::query::Query;
@@ -28,6 +29,8 @@ pub(super) struct Target {
     pub(super) only_held: bool,
     /// The name under which fields are set.
     pub(super) manager: String,
+    /// Whether the schema of the kind applies; see [`ApiState::without_schemas`].
+    pub(super) has_schema: bool,
 }
 
 impl Target {
@@ -75,10 +78,10 @@ impl Target {
     }
 }
 
-impl<S: Send + Sync> FromRequestParts<S> for Target {
+impl FromRequestParts<ApiState> for Target {
     type Rejection = ApiError;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Target, ApiError> {
+    async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> Result<Target, ApiError> {
         let Some(kind) = parts.extensions.get::<Kind>().copied() else {
             return Err(ApiError::new(
                 Reason::InternalError,
@@ -105,6 +108,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Target {
             caller: Caller::from_request_parts(parts, state).await?,
             only_held: false,
             manager: String::new(),
+            has_schema: state.schemas,
         };
         let query = Query::from_request_parts(parts, state).await?;
         let agent = parts.headers.get(header::USER_AGENT);

@@ -31,7 +31,7 @@ use super::ApiState;
 use super::error::ApiError;
 use super::query::Query;
 use super::read::{current_revision, explain};
-use super::table::{self, Beside, Form};
+use super::table::{Form, Table};
 use super::target::Target;
 use crate::access::{Account, Caller};
 
@@ -83,8 +83,8 @@ pub(super) async fn start(
     };
     let bookmarks = query.flag("allowWatchBookmarks")? == Some(true);
     let mut encoder = Encoder::new(kind, &options, bookmarks, initial == Some(true));
-    if let Form::Table(beside) = form {
-        encoder.table = Some((beside, table::columns(kind)));
+    if let Form::Table(table) = form {
+        encoder.table = Some((table, true));
     }
     let events = match api.store.watch(kind, &options).await {
         Ok(events) => events,
@@ -173,8 +173,8 @@ struct Encoder {
     bookmarks: bool,
     /// Whether the end of the initial objects is to be marked.
     mark_initial_end: bool,
-    /// Each object is sent as a table of one row; the first one has these columns.
-    table: Option<(Beside, Value)>,
+    /// Each object is sent as a table of one row; only the first one names the columns.
+    table: Option<(Table, bool)>,
 }
 
 #[derive(Serialize)]
@@ -228,15 +228,14 @@ impl Encoder {
     }
 
     fn object(&mut self, change: &str, object: &Object) -> Vec<u8> {
-        let Some((beside, columns)) = &mut self.table else {
+        let Some((table, is_first)) = &mut self.table else {
             return line(change, object);
         };
-        let metadata = json!({"resourceVersion": object.revision()});
-        let objects = std::slice::from_ref(object);
-        line(
-            change,
-            &table::table(columns.take(), metadata, objects, *beside),
-        )
+        let mut table = table.of(object);
+        if !std::mem::take(is_first) {
+            table["columnDefinitions"] = Value::Null;
+        }
+        line(change, &table)
     }
 
     fn applied(&mut self, object: &Object) -> &'static str {

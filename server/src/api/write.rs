@@ -24,6 +24,7 @@ use super::error::{ApiError, Reason, all_of};
 use super::held;
 use super::managers;
 use super::namespaces;
+use super::overlap;
 use super::query::{Query, Run};
 use super::target::Target;
 use crate::access::{Caller, check_claim, check_fields, name_class};
@@ -43,7 +44,7 @@ pub(super) async fn create(
     let (mut object, warnings) = admission::read_object(body.required()?, &target, validation)?;
     object.metadata.extra.remove(managers::FIELD);
     let stored = store_new(&api, &target.caller, object, run).await?;
-    Ok(answer(StatusCode::CREATED, stored, warnings))
+    Ok(answer(StatusCode::CREATED, stored, warnings, run))
 }
 
 /// Stores an object that its writer believes not to be there.
@@ -55,7 +56,7 @@ pub(super) async fn store_new(
 ) -> Result<Object, WriteError> {
     object.metadata.uid.clear();
     let errors = validate::validate_create(&object);
-    if !errors.is_empty() {
+    if api.schemas && !errors.is_empty() {
         return Err(WriteError::Refused(ApiError::invalid(
             &object.key(),
             errors,
@@ -71,6 +72,7 @@ pub(super) async fn store_new(
     if let Some(refused) = refusal(store, caller, None, &object, Part::Main).await? {
         return Err(WriteError::Refused(refused));
     }
+    overlap::check(store, None, &object).await?;
     // After the look at who writes it: this finalizer is the server's own.
     held::protect(&mut object);
     namespaces::provide(store, &object.key(), run).await?;
@@ -162,8 +164,8 @@ async fn put(
     let (mut object, warnings) = admission::read_object(body.required()?, target, validation)?;
     let current = api.store.get(&target.key(), ReadAt::Latest).await?;
     managers::note(&current, &mut object, &target.manager, part);
-    let stored = write_over(&*api.store, &target.caller, &current, object, part, run).await?;
-    Ok(answer(StatusCode::OK, stored, warnings))
+    let stored = write_over(api, &target.caller, &current, object, part, run).await?;
+    Ok(answer(StatusCode::OK, stored, warnings, run))
 }
 
 /// Why a write over an object did not happen.
@@ -206,13 +208,14 @@ async fn refusal(
 
 /// Writes one part of `new` over `current`, which was just read.
 pub(super) async fn write_over(
-    store: &dyn Store,
+    api: &ApiState,
     caller: &Caller,
     current: &Object,
     mut new: Object,
     part: Part,
     run: Run,
 ) -> Result<Object, WriteError> {
+    let store = &*api.store;
     if part == Part::Main {
         held::forget_uid(current, &mut new);
     }
@@ -223,7 +226,7 @@ pub(super) async fn write_over(
         Part::Main => validate::validate_update(current, &new),
         Part::Status => validate::validate_status(current, &new),
     };
-    if !errors.is_empty() {
+    if api.schemas && !errors.is_empty() {
         return Err(WriteError::Refused(ApiError::invalid(
             &current.key(),
             errors,
@@ -236,6 +239,7 @@ pub(super) async fn write_over(
     }
     if part == Part::Main {
         held::check(store, current, &new).await?;
+        overlap::check(store, Some(current), &new).await?;
         held::forget_mark(&mut new);
     }
     if run == Run::Real {
@@ -252,9 +256,9 @@ pub(super) async fn write_over(
 }
 
 /// The answer to a write.
-pub(super) fn answer(code: StatusCode, object: Object, warnings: Warnings) -> Response {
+pub(super) fn answer(code: StatusCode, object: Object, warnings: Warnings, run: Run) -> Response {
     let wrote = Wrote(object.key().to_string());
-    let mut response = (code, Extension(wrote), Json(object)).into_response();
+    let mut response = (code, Extension(wrote), Extension(run), Json(object)).into_response();
     warnings.write(response.headers_mut());
     response
 }
@@ -309,7 +313,7 @@ pub(super) async fn delete(
     let (preconditions, run) = delete_options(&query, body)?;
     let key = target.key();
     let deletion = delete_one(&*api.store, &key, &preconditions, run).await?;
-    Ok(match deletion {
+    let answer = match deletion {
         Deletion::Finalizing(object) => Json(object).into_response(),
         Deletion::Gone(last) => Json(json!({
             "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 200,
@@ -317,7 +321,8 @@ pub(super) async fn delete(
                 "uid": last.metadata.uid},
         }))
         .into_response(),
-    })
+    };
+    Ok((Extension(run), answer).into_response())
 }
 
 async fn delete_one(
@@ -380,7 +385,9 @@ pub(super) async fn delete_all(
             let metadata = json!({"resourceVersion": page.revision});
             let list = json!({"kind": kind, "apiVersion": target.kind.api_version(),
                 "metadata": metadata, "items": deleted});
-            let mut response = Json(list).into_response();
+            let names: Vec<&str> = deleted.iter().map(|o| o.metadata.name.as_str()).collect();
+            let wrote = Extension(Wrote(names.join(" ")));
+            let mut response = (wrote, Extension(run), Json(list)).into_response();
             warnings.write(response.headers_mut());
             response.extensions_mut().insert(LongAnswer::new(turn));
             return Ok(response);

@@ -1,4 +1,4 @@
-//! `ipledger apply`: make objects as manifests say.
+//! `ipledger apply`: make objects as manifests say. The server merges them (server-side apply).
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,8 +12,8 @@ use tokio::time::{Instant, sleep};
 use super::client::{Client, ClientError, Status};
 use super::exit::{CliError, Exit, client_exit};
 use super::manifest::{self, Check, Document};
-use super::merge;
 use super::output::{Terminal, key_name};
+use super::printed::{to_apply, without_server_fields};
 
 /// A write that loses that many races in a row is given up.
 pub(super) const RACES: usize = 8;
@@ -175,33 +175,28 @@ async fn apply_one(
     let mut races = 0;
     let end = Instant::now() + if dry_run { Duration::ZERO } else { FAREWELL };
     loop {
-        let result = match client.find(&key).await? {
-            Some(live) if live.metadata.is_deleting() => {
-                if Instant::now() >= end {
-                    return Err(still_there(&live));
-                }
-                sleep(POLL).await;
-                continue;
+        let live = client.find(&key).await?;
+        if let Some(live) = live.as_ref().filter(|live| live.metadata.is_deleting()) {
+            if Instant::now() >= end {
+                return Err(still_there(live));
             }
-            None => {
-                let created = client.create(&merge::created(manifest), dry_run).await;
-                created.map(|object| (Outcome::Created, object))
-            }
-            Some(live) => {
-                let changed =
-                    merge::changed(manifest, &live).map_err(|reason| ClientError::Protocol {
-                        server: client.server(),
-                        reason,
-                    })?;
-                match changed {
-                    None => return Ok((Outcome::Unchanged, live)),
-                    Some(object) => {
-                        let replaced = client.replace(&object, dry_run).await;
-                        replaced.map(|object| (Outcome::Configured, object))
-                    }
-                }
-            }
+            sleep(POLL).await;
+            continue;
+        }
+        let Some(mut wanted) = to_apply(manifest, live.as_ref()) else {
+            return Ok((Outcome::Unchanged, manifest.clone()));
         };
+        if races == RACES {
+            // Others write to it all the time, and the server can retry faster.
+            wanted.metadata.resource_version = None;
+        }
+        let outcome = |now: &Object| match live.as_ref().map(without_server_fields) {
+            None => Outcome::Created,
+            Some(before) if before == without_server_fields(now) => Outcome::Unchanged,
+            Some(_) => Outcome::Configured,
+        };
+        let result = client.apply(&wanted, dry_run).await;
+        let result = result.map(|now| (outcome(&now), now));
         match result {
             Err(e) if e.code() == 409 && races < RACES => races += 1,
             // It went between the read and the write: it is to be created.

@@ -13,6 +13,8 @@ use std::path::PathBuf;
 
 use clap::builder::RangedU64ValueParser;
 use clap::{Arg, Parser, Subcommand, value_parser};
+#[cfg(feature = "kube")]
+use ipledger_drivers::association::Pin;
 
 use super::bench;
 use super::output::{Format, ReportFormat};
@@ -24,7 +26,7 @@ pub(super) use ipam::{AssignArgs, GcArgs, Ipam};
 #[cfg(feature = "kube")]
 pub(super) use ledger::BindingArgs;
 pub(super) use ledger::{ServeArgs, StoreArgs};
-pub(super) use objects::{ApplyArgs, DeleteArgs, DescribeArgs, EditArgs, GetArgs};
+pub(super) use objects::{ApplyArgs, DeleteArgs, DescribeArgs, EditArgs, GetArgs, WaitArgs};
 pub(super) use user::{CreateUser, UserCommand};
 
 /// Keeps the ledger of IP addresses.
@@ -92,6 +94,8 @@ pub(super) enum Command {
     Get(GetArgs),
     /// Show objects with everything that explains them
     Describe(DescribeArgs),
+    /// Wait until objects have a condition or a phase, or are gone
+    Wait(WaitArgs),
     /// Change an object in your editor
     Edit(EditArgs),
     /// Make objects as manifests say
@@ -216,6 +220,9 @@ pub(super) enum ImportFrom {
         /// The class of the addresses [default: the default class]
         #[arg(long, value_name = "NAME")]
         class: Option<String>,
+        /// The load balancer of the cluster, if the class names none in its parameter `pin`
+        #[arg(long, value_name = "NAME", default_value = "metallb", value_parser = Pin::named)]
+        pin: Pin,
         /// Only say what would be done
         #[arg(long)]
         dry_run: bool,
@@ -334,6 +341,18 @@ pub(super) enum Bench {
         dir: Option<PathBuf>,
         #[command(flatten)]
         store: StoreArgs,
+    },
+    /// Read, list and create through the API of a large ledger, beside many watches
+    Api {
+        /// Addresses in the ledger
+        #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u32).range(1..=10_000_000))]
+        addresses: u32,
+        /// Watches, each of the claims of its own namespace
+        #[arg(long, default_value_t = 1_000, value_parser = value_parser!(u32).range(1..=10_000))]
+        watches: u32,
+        /// How long each measurement takes
+        #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=600))]
+        seconds: u64,
     },
     /// Start a server on a ledger with many free addresses
     Start {

@@ -3,6 +3,7 @@
 //!
 //! A further backend for `bench store` is one more implementation of `subject::Subject`.
 
+mod api;
 mod bind;
 mod blocks;
 #[cfg(feature = "kube")]
@@ -19,6 +20,7 @@ mod subject;
 
 use std::time::Duration;
 
+pub(super) use api::api;
 #[cfg(feature = "kube")]
 pub(super) use bind::bind_in_cluster;
 pub(super) use bind::{BindSize, Source, bind};

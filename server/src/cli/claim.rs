@@ -13,13 +13,13 @@ use tokio::time::{Instant, sleep};
 use super::apply::RACES;
 use super::args::ClaimArgs;
 use super::client::Client;
-use super::columns::reason_of_claim;
 use super::delete::{gone, waiting_for};
 use super::exit::{CliError, about};
 use super::holder::word;
 use super::output::{Terminal, key_name, plain_name, to_json_line};
 use super::ranges;
 use super::target::{self, Meant};
+use crate::tables::explained::reason_of_claim;
 
 /// How long a claim of the same name that is being deleted gets to go.
 const FAREWELL: Duration = Duration::from_secs(5);
@@ -164,7 +164,11 @@ async fn choose_class(client: &Client, request: &Request) -> Result<(String, Str
         let class = ranges::default_class(client).await?.metadata.name;
         return Ok((String::new(), format!(" in class {class} (the default)")));
     };
-    let address: Option<IPAddress> = client.find_as(&Key::address(ip.object_name())).await?;
+    let address: Option<IPAddress> = match client.find_as(&Key::address(ip.object_name())).await {
+        // A tenant sees only the addresses of its own claims.
+        Err(e) if e.code() == 403 => None,
+        found => found?,
+    };
     let class = match address {
         // Its class may be deleted; the claim can have the address without.
         Some(address) => {

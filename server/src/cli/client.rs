@@ -1,6 +1,7 @@
 //! A small client of the Kubernetes-shaped API.
 
 mod error;
+mod item;
 mod sign_in;
 mod warnings;
 mod watch;
@@ -9,15 +10,18 @@ use std::time::Duration;
 
 use ipledger_core::api::{IPAddress, Key, Kind, Object, Resource, ResourceSpec};
 use ipledger_core::store::Preconditions;
+use reqwest::header::CONTENT_TYPE;
 use reqwest::{ClientBuilder, Method, RequestBuilder, Response, Url};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 pub(crate) use error::{ClientError, Status};
+pub(crate) use item::{Item, Line};
 pub(crate) use sign_in::Meant as MeantServer;
 pub(crate) use watch::WatchItem;
 
+use crate::api::OWN_MANAGER;
 use crate::connections::HTTPS_WANTED;
 use crate::events::OF_LEDGER;
 use crate::http::{self, innermost};
@@ -54,9 +58,9 @@ pub(crate) struct Scope {
 
 /// A list at one revision.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Listing {
+pub(crate) struct Listing<T = Object> {
     /// In key order.
-    pub(crate) items: Vec<Object>,
+    pub(crate) items: Vec<T>,
     /// Where a watch goes on.
     pub(crate) version: String,
 }
@@ -108,8 +112,13 @@ impl Client {
 
     /// Reads one object.
     pub(crate) async fn get(&self, key: &Key) -> Result<Object, ClientError> {
-        let request = self.request(Method::GET, self.object_url(key));
-        self.read(self.answer(request).await?)
+        self.get_as(key).await
+    }
+
+    /// Reads one object in either form.
+    pub(crate) async fn get_as<T: Item>(&self, key: &Key) -> Result<T, ClientError> {
+        let request = T::ask(self.request(Method::GET, self.object_url(key)));
+        T::one(key.kind, self.answer(request).await?).map_err(|e| self.protocol(e))
     }
 
     /// Reads one object; `None` if it does not exist.
@@ -192,7 +201,8 @@ impl Client {
         dry_run: bool,
     ) -> Result<Object, ClientError> {
         let url = self.kind_url(object.kind, Some(&object.metadata.namespace));
-        self.write(Method::POST, url, object, dry_run).await
+        self.write(self.request(Method::POST, url), object, dry_run)
+            .await
     }
 
     /// Replaces an object that is still at its resourceVersion (all but its status), or only has
@@ -202,20 +212,31 @@ impl Client {
         object: &Object,
         dry_run: bool,
     ) -> Result<Object, ClientError> {
-        self.write(Method::PUT, self.object_url(&object.key()), object, dry_run)
-            .await
+        let request = self.request(Method::PUT, self.object_url(&object.key()));
+        self.write(request, object, dry_run).await
+    }
+
+    /// Server-side apply: sets the fields of `object`, whoever has set them before, and removes those that the last
+    /// apply of this program had and this one lacks.
+    pub(crate) async fn apply(
+        &self,
+        object: &Object,
+        dry_run: bool,
+    ) -> Result<Object, ClientError> {
+        let request = self
+            .request(Method::PATCH, self.object_url(&object.key()))
+            .header(CONTENT_TYPE, "application/apply-patch+yaml")
+            .query(&[("fieldManager", OWN_MANAGER), ("force", "true")]);
+        self.write(request, object, dry_run).await
     }
 
     async fn write(
         &self,
-        method: Method,
-        url: Url,
+        request: RequestBuilder,
         object: &Object,
         dry_run: bool,
     ) -> Result<Object, ClientError> {
-        let mut request = self
-            .request(method, url)
-            .query(&[("fieldValidation", "Strict")]);
+        let mut request = request.query(&[("fieldValidation", "Strict")]);
         if dry_run {
             request = request.query(&[("dryRun", "All")]);
         }
@@ -316,6 +337,15 @@ impl Client {
 
     /// Lists objects, page by page, all at one revision.
     pub(crate) async fn list(&self, kind: Kind, scope: &Scope) -> Result<Listing, ClientError> {
+        self.list_as(kind, scope).await
+    }
+
+    /// The same in either form.
+    pub(crate) async fn list_as<T: Item>(
+        &self,
+        kind: Kind,
+        scope: &Scope,
+    ) -> Result<Listing<T>, ClientError> {
         let mut items = Vec::new();
         let mut token: Option<String> = None;
         loop {
@@ -326,20 +356,7 @@ impl Client {
             if let Some(token) = &token {
                 request = request.query(&[("continue", token)]);
             }
-            let mut page = self.answer(request).await?;
-            let found = page.get_mut("items").map_or(Value::Null, Value::take);
-            let Value::Array(found) = found else {
-                return Err(self.protocol("a list without `items`"));
-            };
-            for mut value in found {
-                if let Value::Object(fields) = &mut value {
-                    fields
-                        .entry("apiVersion")
-                        .or_insert_with(|| json!(kind.api_version()));
-                    fields.entry("kind").or_insert_with(|| json!(kind.name()));
-                }
-                items.push(self.read(value)?);
-            }
+            let page = self.answer(T::ask(request)).await?;
             let text = |field: &str| {
                 let value = page.get("metadata").and_then(|m| m.get(field));
                 value
@@ -347,13 +364,17 @@ impl Client {
                     .filter(|t| !t.is_empty())
                     .map(str::to_owned)
             };
-            match text("continue") {
+            let (next, version) = (
+                text("continue"),
+                text("resourceVersion").unwrap_or_default(),
+            );
+            items.extend(T::many(kind, page).map_err(|e| self.protocol(e))?);
+            match next {
                 Some(next) => token = Some(next),
                 None => {
-                    let version = text("resourceVersion").unwrap_or_default();
                     // A server may not know field selectors; a name is cheap to look for here.
                     if let Some(name) = &scope.name {
-                        items.retain(|o| o.metadata.name == *name);
+                        items.retain(|item| item.object().metadata.name == *name);
                     }
                     return Ok(Listing { items, version });
                 }
@@ -470,6 +491,15 @@ impl Client {
 }
 
 impl Scope {
+    /// One object.
+    pub(crate) fn of(key: &Key) -> Scope {
+        Scope {
+            namespace: Some(key.namespace.clone()),
+            name: Some(key.name.clone()),
+            ..Scope::default()
+        }
+    }
+
     fn query(&self) -> Vec<(&'static str, String)> {
         let mut query = Vec::new();
         if let Some(labels) = &self.labels {

@@ -12,12 +12,12 @@ use serde_json::Value;
 
 use super::claim::next_step;
 use super::client::{Client, ClientError};
-use super::columns::{age, policy, reason_of_address, reason_of_claim, source, workload};
 use super::exit::{CliError, Failures, about};
 use super::holder::{Holder, advice};
 use super::output::{Terminal, plain_name, safe, to_yaml};
 use super::ranges;
 use super::table::{Cell, Row, Table};
+use crate::tables::explained::{age, policy, reason_of_address, reason_of_claim, source, workload};
 
 mod supply;
 
@@ -194,7 +194,7 @@ impl Page {
         let pairs = |map: &'_ BTreeMap<String, String>| -> Vec<(String, String)> {
             let shown = map
                 .iter()
-                .filter(|(name, _)| *name != super::merge::LAST_APPLIED);
+                .filter(|(name, _)| *name != crate::api::LAST_APPLIED);
             shown
                 .map(|(name, value)| (name.clone(), value.clone()))
                 .collect()

@@ -12,8 +12,9 @@ use super::client::Client;
 use super::exit::{CliError, Exit, about};
 use super::folder::Folder;
 use super::manifest::{self, Check, Document};
-use super::merge::{LAST_APPLIED, without_server_fields};
 use super::output::{Terminal, key_name};
+use super::printed::without_server_fields;
+use crate::api::LAST_APPLIED;
 
 /// Who may name the editor; the first one counts.
 const EDITOR_ENV: [&str; 2] = ["VISUAL", "EDITOR"];

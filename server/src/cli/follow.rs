@@ -7,7 +7,7 @@ use futures::stream::{BoxStream, StreamExt};
 use ipledger_core::api::{Kind, Object};
 use tokio::time::sleep;
 
-use super::client::{Client, ClientError, Scope, WatchItem};
+use super::client::{Client, ClientError, Item, Scope, WatchItem};
 
 /// A server that ends watches at once is asked again only after this.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -17,32 +17,32 @@ const MAX_BROKEN: u32 = 3;
 
 /// What is seen of a kind.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Seen {
+pub(super) enum Seen<T = Object> {
     /// All objects that there are; what was seen before and is not among them is gone.
-    Listed(Vec<Object>),
+    Listed(Vec<T>),
     /// The object came or changed.
-    Applied(Object),
+    Applied(T),
     /// The object went; its last state.
-    Deleted(Object),
+    Deleted(T),
 }
 
 /// Follows objects of a kind.
-pub(super) struct Follower {
+pub(super) struct Follower<T = Object> {
     client: Client,
     kind: Kind,
     scope: Scope,
     /// Where the next watch starts; `None` before the first list.
     version: Option<String>,
-    stream: Option<BoxStream<'static, Result<WatchItem, ClientError>>>,
+    stream: Option<BoxStream<'static, Result<WatchItem<T>, ClientError>>>,
     /// Whether the watch that is open, or was last, has delivered anything.
     fruitful: bool,
     /// Watches in a row that broke while they were opened, as when a server stops.
     broken: u32,
 }
 
-impl Follower {
+impl<T: Item> Follower<T> {
     /// Nothing is asked before the first [`next`](Self::next).
-    pub(super) fn new(client: Client, kind: Kind, scope: Scope) -> Follower {
+    pub(super) fn new(client: Client, kind: Kind, scope: Scope) -> Follower<T> {
         Follower {
             client,
             kind,
@@ -59,10 +59,10 @@ impl Follower {
     ///
     /// # Errors
     /// The server cannot be reached or refuses.
-    pub(super) async fn next(&mut self) -> Result<Seen, ClientError> {
+    pub(super) async fn next(&mut self) -> Result<Seen<T>, ClientError> {
         loop {
             let Some(version) = self.version.clone() else {
-                let listing = self.client.list(self.kind, &self.scope).await?;
+                let listing = self.client.list_as(self.kind, &self.scope).await?;
                 self.version = Some(listing.version);
                 return Ok(Seen::Listed(listing.items));
             };
@@ -79,7 +79,11 @@ impl Follower {
                         self.broken += 1;
                     }
                     Err(e) if e.code() == 410 => self.version = None,
-                    Err(e) => return Err(e),
+                    Err(e) => {
+                        // The server may come back with another ledger, in which this version means nothing.
+                        self.version = None;
+                        return Err(e);
+                    }
                 }
                 continue;
             };
@@ -89,11 +93,11 @@ impl Follower {
             }
             match item {
                 Some(Ok(WatchItem::Applied(object))) => {
-                    self.reached(&object);
+                    self.reached(object.object());
                     return Ok(Seen::Applied(object));
                 }
                 Some(Ok(WatchItem::Deleted(object))) => {
-                    self.reached(&object);
+                    self.reached(object.object());
                     return Ok(Seen::Deleted(object));
                 }
                 Some(Ok(WatchItem::Bookmark(version))) if !version.is_empty() => {

@@ -1,20 +1,21 @@
 //! `ipledger get`.
 
 use std::collections::BTreeMap;
-use std::time::SystemTime;
+use std::sync::Arc;
 
-use ipledger_core::api::{Key, Kind, Object, Timestamp};
+use ipledger_core::api::{Key, Kind, Object};
 use serde_json::json;
 
-use super::client::{Client, Scope};
-use super::columns::{self, View};
+use super::client::{Client, Line, Scope};
+use super::columns;
 use super::exit::{CliError, Failures, about};
 use super::follow::{Follower, Seen};
 use super::output::{
     Format, Terminal, key_name, list_value, printed, to_json, to_json_line, to_yaml,
 };
-use super::table::{Layout, Table};
+use super::table::{Layout, Row};
 use super::target::Target;
+use crate::tables::{AGE, Head};
 
 /// What to get.
 pub(super) struct Request {
@@ -30,11 +31,8 @@ pub(super) struct Request {
     pub(super) watch: bool,
 }
 
-fn view(format: Format) -> View {
-    View {
-        wide: format == Format::Wide,
-        now: Timestamp::from(SystemTime::now()),
-    }
+fn sort(lines: &mut [Line]) {
+    lines.sort_by(|a, b| columns::order(&a.object, &b.object));
 }
 
 /// Prints objects.
@@ -52,7 +50,7 @@ pub(super) async fn run(
             let mut failures = Failures::default();
             let mut items = Vec::new();
             for key in keys {
-                match client.get(key).await {
+                match client.get_as::<Line>(key).await {
                     Ok(object) => items.push(object),
                     Err(error) => failures.add(about(key, error), terminal),
                 }
@@ -60,8 +58,8 @@ pub(super) async fn run(
             let text = match (items.as_slice(), request.format) {
                 ([], _) => String::new(),
                 // An object that was named alone is printed as it is, several as a list.
-                ([one], Format::Json) if keys.len() == 1 => to_json(&printed(one)),
-                ([one], Format::Yaml) if keys.len() == 1 => to_yaml(&printed(one)),
+                ([one], Format::Json) if keys.len() == 1 => to_json(&printed(&one.object)),
+                ([one], Format::Yaml) if keys.len() == 1 => to_yaml(&printed(&one.object)),
                 (items, format) => many(items, format, terminal.colour),
             };
             terminal.print(&text)?;
@@ -73,10 +71,10 @@ pub(super) async fn run(
                 labels: request.labels.clone(),
                 ..Scope::default()
             };
-            let listed = client.list(*kind, &scope).await;
+            let listed = client.list_as(*kind, &scope).await;
             terminal.warnings(client);
             let mut items = listed?.items;
-            items.sort_by(columns::order);
+            sort(&mut items);
             if items.is_empty() && matches!(request.format, Format::Table | Format::Wide) {
                 terminal.note(&nothing(*kind, scope.namespace.as_deref()));
                 return Ok(());
@@ -98,21 +96,21 @@ fn nothing(kind: Kind, namespace: Option<&str>) -> String {
     }
 }
 
-fn many(items: &[Object], format: Format, colour: bool) -> String {
+fn many(lines: &[Line], format: Format, colour: bool) -> String {
+    let objects = || -> Vec<Object> { lines.iter().map(|line| line.object.clone()).collect() };
     match format {
         // Each kind has columns of its own.
         Format::Table | Format::Wide => {
-            let tables = items.chunk_by(|a, b| a.kind == b.kind).filter_map(|items| {
-                let kind = items.first()?.kind;
-                Some(columns::table(kind, items, &view(format)).render(colour))
-            });
+            let kinds = lines.chunk_by(|a, b| a.object.kind == b.object.kind);
+            let tables =
+                kinds.map(|lines| columns::table(lines, format == Format::Wide).render(colour));
             tables.collect::<Vec<_>>().join("\n")
         }
-        Format::Json => to_json(&list_value(items)),
-        Format::Yaml => to_yaml(&list_value(items)),
-        Format::Name => items
+        Format::Json => to_json(&list_value(&objects())),
+        Format::Yaml => to_yaml(&list_value(&objects())),
+        Format::Name => lines
             .iter()
-            .map(|o| format!("{}\n", key_name(&o.key())))
+            .map(|line| format!("{}\n", key_name(&line.object.key())))
             .collect(),
     }
 }
@@ -133,14 +131,7 @@ async fn watch(
             },
         ),
         Target::These(keys) => match keys.as_slice() {
-            [key] => (
-                key.kind,
-                Scope {
-                    namespace: Some(key.namespace.clone()),
-                    name: Some(key.name.clone()),
-                    ..Scope::default()
-                },
-            ),
+            [key] => (key.kind, Scope::of(key)),
             _ => {
                 let text = "--watch follows all objects of a kind, or one".to_owned();
                 return Err(CliError::Usage(text));
@@ -148,7 +139,7 @@ async fn watch(
         },
     };
     let mut follower = Follower::new(client.clone(), kind, scope);
-    let mut printer = Printer::new(kind, request.format, terminal.colour);
+    let mut printer = Printer::new(request.format, terminal.colour);
     loop {
         let text = printer.take(follower.next().await?);
         terminal.warnings(client);
@@ -160,91 +151,101 @@ async fn watch(
 
 /// Turns what is seen into text: each object when it comes, changes or goes.
 struct Printer {
-    kind: Kind,
     format: Format,
     colour: bool,
-    /// The columns; the first list decides which, wider content widens them.
+    /// The columns that the server has named last.
+    heads: Arc<[Head]>,
+    /// The first lines decide the widths, and wider content widens them.
     layout: Option<Layout>,
-    seen: BTreeMap<Key, Object>,
+    seen: BTreeMap<Key, Line>,
 }
 
 impl Printer {
-    fn new(kind: Kind, format: Format, colour: bool) -> Printer {
+    fn new(format: Format, colour: bool) -> Printer {
         Printer {
-            kind,
             format,
             colour,
+            heads: Arc::default(),
             layout: None,
             seen: BTreeMap::new(),
         }
     }
 
-    fn take(&mut self, seen: Seen) -> String {
+    fn take(&mut self, seen: Seen<Line>) -> String {
         let mut text = String::new();
         match seen {
-            Seen::Applied(object) => self.applied(object, &mut text),
-            Seen::Deleted(object) => self.deleted(&object, &mut text),
-            Seen::Listed(mut items) => {
-                items.sort_by(columns::order);
-                if self.layout.is_none() {
-                    text.push_str(&self.start(&items));
-                }
+            Seen::Applied(mut line) => {
+                self.start(std::slice::from_mut(&mut line), &mut text);
+                self.applied(line, &mut text);
+            }
+            Seen::Deleted(mut line) => {
+                self.start(std::slice::from_mut(&mut line), &mut text);
+                self.deleted(&line, &mut text);
+            }
+            Seen::Listed(mut lines) => {
+                sort(&mut lines);
+                self.start(&mut lines, &mut text);
                 let mut gone = std::mem::take(&mut self.seen);
-                for object in items {
-                    if let Some(old) = gone.remove(&object.key()) {
-                        self.seen.insert(object.key(), old);
-                    }
-                    self.applied(object, &mut text);
+                for line in lines {
+                    self.seen.extend(gone.remove_entry(&line.object.key()));
+                    self.applied(line, &mut text);
                 }
-                for object in gone.values() {
-                    self.deleted(object, &mut text);
+                for line in gone.values() {
+                    self.deleted(line, &mut text);
                 }
             }
         }
         text
     }
 
-    /// Lays the columns out; the line of names for a table.
-    fn start(&mut self, items: &[Object]) -> String {
-        let table: Table = columns::table(self.kind, items, &view(self.format));
-        let layout = table.layout();
-        let head = match self.format {
-            Format::Table | Format::Wide => layout.head(&table),
-            Format::Json | Format::Yaml | Format::Name => String::new(),
-        };
-        self.layout = Some(layout);
-        head
+    fn is_table(&self) -> bool {
+        matches!(self.format, Format::Table | Format::Wide)
     }
 
-    fn applied(&mut self, object: Object, text: &mut String) {
-        let old = self.seen.insert(object.key(), object.clone());
-        let event = match old {
-            Some(old) if old == object || self.looks_like(&old, &object) => return,
+    /// Gives each line its columns, and prints their names before the first one.
+    fn start(&mut self, lines: &mut [Line], text: &mut String) {
+        for line in lines.iter_mut() {
+            match line.heads.is_empty() {
+                true => line.heads = Arc::clone(&self.heads),
+                false => self.heads = Arc::clone(&line.heads),
+            }
+        }
+        if self.is_table() && self.layout.is_none() && !lines.is_empty() {
+            let table = columns::table(lines, self.format == Format::Wide);
+            text.push_str(&self.layout.insert(table.layout()).head(&table));
+        }
+    }
+
+    fn applied(&mut self, line: Line, text: &mut String) {
+        let event = match self.seen.insert(line.object.key(), line.clone()) {
+            Some(old) if old.object == line.object => return,
+            Some(old) if self.is_table() && self.ageless(&old) == self.ageless(&line) => return,
             Some(_) => "MODIFIED",
             None => "ADDED",
         };
-        text.push_str(&self.event(event, &object));
+        text.push_str(&self.event(event, &line));
     }
 
-    /// Whether a table would show the same of both.
-    fn looks_like(&self, old: &Object, new: &Object) -> bool {
-        let view = View {
-            now: Timestamp::default(),
-            ..view(self.format)
-        };
-        matches!(self.format, Format::Table | Format::Wide)
-            && columns::row(old, &view) == columns::row(new, &view)
+    /// The row without the age, which is no change.
+    fn ageless(&self, line: &Line) -> Row {
+        let mut line = line.clone();
+        let cells = line.heads.iter().zip(&mut line.cells);
+        cells
+            .filter(|(head, _)| head.name == AGE)
+            .for_each(|(_, age)| age.clear());
+        columns::row(&line, self.format == Format::Wide)
     }
 
-    fn deleted(&mut self, object: &Object, text: &mut String) {
-        self.seen.remove(&object.key());
-        text.push_str(&self.event("DELETED", object));
+    fn deleted(&mut self, line: &Line, text: &mut String) {
+        self.seen.remove(&line.object.key());
+        text.push_str(&self.event("DELETED", line));
     }
 
-    fn event(&mut self, event: &str, object: &Object) -> String {
+    fn event(&mut self, event: &str, line: &Line) -> String {
+        let object = &line.object;
         match (self.format, &mut self.layout) {
-            (Format::Table | Format::Wide, Some(layout)) => {
-                let mut row = columns::row(object, &view(self.format));
+            (format, Some(layout)) => {
+                let mut row = columns::row(line, format == Format::Wide);
                 if event == "DELETED" {
                     "deleted".clone_into(&mut row.note);
                 }
@@ -262,16 +263,16 @@ impl Printer {
 mod tests {
     use super::*;
 
-    fn claim(name: &str, revision: u64, phase: &str) -> Object {
+    fn claim(name: &str, revision: u64, phase: &str) -> Line {
         let value = json!({"apiVersion": "local.sdn.cozystack.io/v1alpha1", "kind": "IPAddressClaim",
             "metadata": {"namespace": "default", "name": name, "resourceVersion": revision.to_string()},
             "status": {"phase": phase}});
-        Object::from_value(value).unwrap()
+        Line::of(Object::from_value(value).unwrap(), Default::default())
     }
 
     #[test]
     fn a_watch_prints_each_change_once_also_across_a_new_list() {
-        let mut printer = Printer::new(Kind::IPAddressClaim, Format::Table, false);
+        let mut printer = Printer::new(Format::Table, false);
         let first = vec![claim("a", 1, "Pending"), claim("b", 2, "Bound")];
         let text = printer.take(Seen::Listed(first));
         assert_eq!(
@@ -301,7 +302,7 @@ default    b     Bound    IPv4    -      -          -    deleted
 
     #[test]
     fn a_watch_in_json_says_what_happened() {
-        let mut printer = Printer::new(Kind::IPAddressClaim, Format::Json, false);
+        let mut printer = Printer::new(Format::Json, false);
         let mut events = printer.take(Seen::Listed(vec![claim("a", 1, "Pending")]));
         events.push_str(&printer.take(Seen::Applied(claim("a", 2, "Bound"))));
         events.push_str(&printer.take(Seen::Deleted(claim("a", 3, "Bound"))));

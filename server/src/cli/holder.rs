@@ -7,8 +7,8 @@ use ipledger_core::api::{
 use ipledger_drivers::range::Rest;
 
 use super::client::{Client, ClientError};
-use super::columns::{age, explain, reason_of_address, workload};
 use super::output::plain_name;
+use crate::tables::explained::{age, explain, reason_of_address, workload};
 
 /// Who has an address.
 #[derive(Clone, Debug, PartialEq)]

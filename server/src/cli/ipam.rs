@@ -108,7 +108,7 @@ async fn assign(
     Ok(())
 }
 
-fn pools(pools: &[PoolReport]) -> Table {
+fn pools(pools: &[PoolReport]) -> Table<'static> {
     let row = |pool: &PoolReport| {
         let cells = [
             &pool.name,
@@ -133,7 +133,7 @@ fn pools(pools: &[PoolReport]) -> Table {
     }
 }
 
-fn block_table(report: &UsageReport) -> Table {
+fn block_table(report: &UsageReport) -> Table<'static> {
     let rows = report.blocks.iter().map(|block| Row {
         cells: [&block.cidr, &block.node, &block.pool]
             .map(Into::into)

@@ -11,11 +11,12 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-use super::client::{Client, ClientError, Scope};
-use super::columns::{self, View, reason_of_claim};
+use super::client::{Client, ClientError, Line, Scope};
+use super::columns;
 use super::exit::CliError;
 use super::follow::{Follower, Seen};
 use super::output::Terminal;
+use crate::tables::explained::reason_of_claim;
 
 /// Nothing must have changed for this long.
 const QUIET: Duration = Duration::from_secs(1);
@@ -151,12 +152,12 @@ impl Board {
     }
 
     fn table(&self, colour: bool) -> String {
-        let view = View {
-            wide: false,
-            now: Timestamp::from(SystemTime::now()),
-        };
-        let objects: Vec<Object> = self.claims.values().cloned().collect();
-        columns::table(Kind::IPAddressClaim, &objects, &view).render(colour)
+        let now = Timestamp::from(SystemTime::now());
+        let lines = self
+            .claims
+            .values()
+            .map(|claim| Line::of(claim.clone(), now));
+        columns::table(&lines.collect::<Vec<_>>(), false).render(colour)
     }
 
     /// What one claim has come to, as a line.

@@ -15,8 +15,8 @@ use ipledger_core::store::FieldError;
 use serde_json::Value;
 
 use super::lines::{Node, Tree};
-use super::merge::without_server_fields;
 use super::output::Terminal;
+use super::printed::without_server_fields;
 use identity::{identity_errors, kind_of, label, metadata_errors};
 
 /// One object of a manifest.

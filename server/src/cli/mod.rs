@@ -4,12 +4,12 @@
 //! |---|---|
 //! | which commands and options are there? | `args.rs` |
 //! | what is wrong with my manifest, and in which line? | `manifest.rs`, `lines.rs` |
-//! | what does `apply` write? | `apply.rs`, `merge.rs` |
-//! | what do the columns mean? | `columns.rs`, `table.rs` |
+//! | what does `apply` write? | `apply.rs`, `printed.rs` |
+//! | how are the server's tables laid out? | `columns.rs`, `table.rs` |
 //! | which exit code? | `exit.rs` |
 //! | how is an address claimed, released, reserved? | `claim.rs`, `release.rs`, `reserve.rs` |
 //! | who has an address? | `who.rs`, `holder.rs`, `ranges.rs` |
-//! | how is an object edited? | `edit.rs` |
+//! | how is an object edited, or waited for? | `edit.rs`, `wait.rs` |
 //! | what does `serve` print? | `serve.rs`, `live.rs` |
 //! | how is a ledger saved, moved, measured? | `backup.rs`, `export.rs`, `import.rs`, `bench.rs` |
 //! | what runs against Kubernetes, and what does that need? | `controller.rs`, `crds.rs`, `uninstall.rs` |
@@ -45,10 +45,10 @@ mod ipam;
 mod lines;
 mod live;
 mod manifest;
-mod merge;
 mod output;
 #[cfg(feature = "etcd")]
 mod prefix;
+mod printed;
 mod ranges;
 mod release;
 mod reserve;
@@ -60,6 +60,7 @@ mod target;
 #[cfg(feature = "kube")]
 mod uninstall;
 mod user;
+mod wait;
 mod who;
 
 use std::process::ExitCode;
@@ -274,6 +275,10 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
             let keys = target::some("describe", target)?;
             describe::run(&client()?, &keys, terminal).await
         }
+        Command::Wait(args) => {
+            let keys = target::some("wait", target::target(&args.kind, &args.names, namespace)?)?;
+            wait::run(&client()?, &keys, &args.until, args.timeout, terminal).await
+        }
         Command::Edit(args) => {
             let key = target::one("edit", &args.kind, args.name, namespace)?;
             edit::run(&client()?, &key, terminal).await
@@ -328,7 +333,7 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
         Command::Import {
             from:
                 Some(args::ImportFrom::Services {
-                    class,
+                    class, pin,
                     dry_run,
                     cluster,
                 }),
@@ -336,7 +341,7 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
         } => {
             let request = import::services::Request {
                 namespace: given_namespace,
-                class,
+                class, pin,
                 dry_run,
             };
             import::services::run(cluster.into(), &request, terminal).await
@@ -444,6 +449,9 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
             };
             bench::gc(store.location()?, &size, terminal).await
         }
+        Command::Bench {
+            what: Bench::Api { addresses, watches, seconds },
+        } => bench::api(addresses, watches, Duration::from_secs(seconds), terminal).await,
         Command::Bench {
             what: Bench::Start { addresses },
         } => bench::start(addresses, terminal).await,

@@ -14,7 +14,6 @@ use tokio::time::{Instant, sleep};
 
 use super::apply::RACES;
 use super::client::{Client, Deleted};
-use super::columns::workload;
 use super::delete::{gone, waiting_for};
 use super::exit::{CliError, Failures, about};
 use super::holder::{Holder, let_go, standing, way_out};
@@ -22,6 +21,7 @@ use super::output::{Terminal, plain_name};
 use super::ranges::{self, Listed};
 use super::target::Meant;
 use super::who::no_claim;
+use crate::tables::explained::workload;
 
 const POLL: Duration = Duration::from_millis(50);
 

@@ -62,9 +62,9 @@ pub(crate) struct Row {
 
 /// A table.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Table {
+pub(crate) struct Table<'a> {
     /// The names of the columns.
-    pub(crate) columns: Vec<&'static str>,
+    pub(crate) columns: Vec<&'a str>,
     /// The column that goes first if the table does not fit: what it says stands elsewhere too.
     pub(crate) spare: Option<usize>,
     /// The name of the column of notes, which is there only if some row has one.
@@ -73,7 +73,7 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<Row>,
 }
 
-impl Table {
+impl Table<'_> {
     /// The table as text, a line end after each line.
     pub(crate) fn render(&self, colour: bool) -> String {
         let layout = self.layout();
@@ -109,7 +109,7 @@ pub(crate) struct Layout {
 
 impl Layout {
     /// The line of names.
-    pub(crate) fn head(&self, table: &Table) -> String {
+    pub(crate) fn head(&self, table: &Table<'_>) -> String {
         let beside = table.rows.iter().any(|row| !row.note.is_empty()) && self.room() >= NARROW;
         let note = if beside { table.note } else { "" };
         let names = table.columns.iter().map(|name| name.to_uppercase());
@@ -213,7 +213,7 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn table(rows: &[(&str, &str, &str)]) -> Table {
+    fn table(rows: &[(&str, &str, &str)]) -> Table<'static> {
         let row = |(a, b, note): &(&str, &str, &str)| Row {
             cells: vec![a.into(), Cell::toned(b, Tone::Good)],
             note: (*note).to_owned(),

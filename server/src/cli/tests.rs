@@ -403,7 +403,8 @@ async fn a_list_of_many_pages_is_whole() {
 async fn following_goes_on_where_a_watch_ended_and_lists_again_where_it_must() {
     let mut bench = Bench::new().await;
     bench.run(&["apply", "-f", &file(CLAIM).path]).await;
-    let mut follower = Follower::new(bench.client.clone(), Kind::IPAddressClaim, Scope::default());
+    let mut follower: Follower =
+        Follower::new(bench.client.clone(), Kind::IPAddressClaim, Scope::default());
     let Seen::Listed(first) = follower.next().await.unwrap() else {
         panic!("the first thing to see is a list");
     };
@@ -436,7 +437,8 @@ async fn following_goes_on_where_a_watch_ended_and_lists_again_where_it_must() {
 #[tokio::test]
 async fn a_stop_ends_watches_and_then_the_server_is_gone() {
     let bench = Bench::new().await;
-    let mut follower = Follower::new(bench.client.clone(), Kind::IPAddressClaim, Scope::default());
+    let mut follower: Follower =
+        Follower::new(bench.client.clone(), Kind::IPAddressClaim, Scope::default());
     follower.next().await.unwrap();
     let following = tokio::spawn(async move { follower.next().await });
     bench.stop.send_replace(true);

@@ -35,7 +35,18 @@ pub(super) async fn run(
         }
         UserCommand::Revoke { name } => {
             let path = [USERS.as_slice(), &[&name]].concat();
+            // Before, because people may revoke themselves.
+            let all: UsersReport = client.ask(Method::GET, &USERS, None::<&Value>).await?;
             let _: Value = client.ask(Method::DELETE, &path, None::<&Value>).await?;
+            let created = all
+                .users
+                .iter()
+                .filter(|user| user.active && user.created_by == name);
+            let created: Vec<&str> = created.map(|user| user.name.as_str()).collect();
+            if !created.is_empty() {
+                let created = created.join(", ");
+                terminal.warn(&format!("{name} has created users that can still sign in, and may know their tokens: {created}"));
+            }
             terminal.line(&format!("{name} cannot sign in any more"))
         }
     }
@@ -121,7 +132,7 @@ fn private(path: &Path) -> Result<std::fs::File, CliError> {
     })
 }
 
-fn table(users: &[UserReport]) -> Table {
+fn table(users: &[UserReport]) -> Table<'static> {
     let many = |names: &[String]| match names {
         [all] if all == ALL => "all".to_owned(),
         [] => "-".to_owned(),

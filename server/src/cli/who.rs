@@ -7,11 +7,9 @@ use ipledger_core::api::{
     IPPool, IPReservation, Key, Kind, Timestamp,
 };
 use ipledger_core::net::Ip;
-use serde_json::Value;
 
 use super::claim::next_step;
 use super::client::{Client, Scope};
-use super::columns::reason_of_claim;
 use super::exit::{CliError, Exit};
 use super::gc::when;
 use super::holder::{Holder, advice, since, standing};
@@ -19,7 +17,8 @@ use super::output::{Terminal, plain_name};
 use super::ranges::{self, Listed};
 use super::table::{Row, Table};
 use super::target::Meant;
-use crate::ipam::{HistoryReport, HolderReport, LeakReport, LeaksReport};
+use crate::ipam::{HistoryReport, HolderReport, LeaksReport};
+use crate::tables::explained::reason_of_claim;
 
 /// Answers for an address, for a claim, or for both if the word names both.
 ///
@@ -183,26 +182,29 @@ async fn assigned(
             }
         }
     }
-    if found.is_empty() {
-        return Ok(Vec::new());
+    let mut lines = Vec::new();
+    // One request for each node, which may have hundreds.
+    for of_node in found.chunk_by(|a, b| a.0 == b.0) {
+        let query = Vec::from_iter(of_node.first().map(|(node, ..)| ("node", node.clone())));
+        let report = client.look(&["ipam", "v1", "leaks"], &query).await;
+        let report = report.unwrap_or_default();
+        lines.extend(of_node.iter().map(|(node, handle, since, ips)| {
+            let verdict = verdict(&report, node, handle).unwrap_or_default();
+            format!("{ips} is assigned to {handle} on node {node} since {since}{verdict}")
+        }));
     }
-    // Once for all of them: a node has hundreds.
-    let report = client.ipam::<LeaksReport>("leaks", None::<&Value>).await;
-    let leaks = report.unwrap_or_default().leaks;
-    let lines = found.iter().map(|(node, handle, since, ips)| {
-        let leak = leak(&leaks, node, handle);
-        format!("{ips} is assigned to {handle} on node {node} since {since}{leak}")
-    });
-    Ok(lines.collect())
+    Ok(lines)
 }
 
-/// Whether a workload is gone, and when its addresses will be released. Empty if it lives, or nobody can tell.
-fn leak(leaks: &[LeakReport], node: &str, handle: &str) -> String {
-    let mut leaks = leaks.iter();
-    let leak = leaks.find(|leak| leak.node == node && leak.handle == handle);
-    leak.map_or(String::new(), |leak| {
-        format!("; {}, released: {}", leak.reason, when(leak))
-    })
+/// Why the addresses of a workload are a leak or not; `None` if the collector has not said.
+fn verdict(report: &LeaksReport, node: &str, handle: &str) -> Option<String> {
+    let mut leaks = report.leaks.iter();
+    Some(
+        match leaks.find(|leak| leak.node == node && leak.handle == handle) {
+            Some(leak) => format!("; {}, released: {}", leak.reason, when(leak)),
+            None => format!("; it stays: {}", report.kept.get(handle)?),
+        },
+    )
 }
 
 /// What is to be said of an address that has no object, behind its IP.

@@ -286,3 +286,40 @@ async fn a_table_has_the_columns_of_the_kind_and_a_row_for_each_object() {
     let wrong = table(&format!("{CLAIMS}?includeObject=All")).await;
     wrong.refused(400, "BadRequest");
 }
+
+#[tokio::test]
+async fn a_long_list_comes_in_pieces_that_show_one_revision() {
+    let server = Server::new();
+    let claim = |name: String| json!({"apiVersion": "local.sdn.cozystack.io/v1alpha1", "kind": "IPAddressClaim", "metadata": {"name": name}});
+    for n in 0..1_100 {
+        server.made(CLAIMS, &claim(format!("c{n:04}"))).await;
+    }
+    let page = server.get(&format!("{CLAIMS}?limit=700")).await.body;
+    assert_eq!(page["items"].as_array().unwrap().len(), 700);
+    let token = page["metadata"]["continue"].as_str().unwrap();
+    let rest = server.get(&format!("{CLAIMS}?continue={token}")).await.body;
+    assert_eq!(rest["items"][0]["metadata"]["name"], "c0700");
+
+    let begin = async || {
+        let answer = server.router.clone().oneshot(request("GET", CLAIMS, None));
+        answer.await.unwrap().into_body().into_data_stream()
+    };
+    let (whole, too_slow) = (begin().await, begin().await);
+    server.delete(&format!("{CLAIMS}/c1099")).await;
+    let late = server.made(CLAIMS, &claim("late".to_owned())).await;
+    let pieces: Vec<Bytes> = whole.map(Result::unwrap).collect().await;
+    assert_eq!(pieces.len(), 3);
+    let list: Value = serde_json::from_slice(&pieces.concat()).unwrap();
+    assert_eq!(list["items"].as_array().unwrap().len(), 1_100);
+    assert_eq!(list["items"][1_099]["metadata"]["name"], "c1099");
+    assert_eq!(list["metadata"], rest["metadata"]);
+
+    let now = late["metadata"]["resourceVersion"].as_str().unwrap();
+    server.store.compact(now.parse().unwrap());
+    let pieces: Vec<bool> = too_slow.map(|piece| piece.is_ok()).collect().await;
+    assert_eq!(
+        pieces,
+        [true, false],
+        "it is cut off, and does not end early"
+    );
+}

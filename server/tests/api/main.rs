@@ -10,6 +10,7 @@
 mod apply;
 mod bodies;
 mod discovery;
+mod events;
 mod fields;
 mod held;
 mod ipam;

@@ -67,6 +67,9 @@ kubectl api-resources --api-group=local.sdn.cozystack.io
 kubectl api-resources --api-group=ipam.local.sdn.cozystack.io -o name
 kubectl auth can-i create ipaddrclaim
 kubectl auth can-i delete ipaddresses.local.sdn.cozystack.io --all-namespaces
+# DIFFERS: a cluster tells an administrator `*.*`; here each resource is named
+kubectl auth can-i --list
+kubectl get events.events.k8s.io --field-selector regarding.name=waits -o jsonpath='{.items[0].reason}: {.items[0].note}'
 kubectl describe ipaddrclaim waits
 kubectl describe ipaddrclass office
 

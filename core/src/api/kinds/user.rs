@@ -29,6 +29,9 @@ pub struct UserSpec {
     /// What an OpenID issuer calls the user, who signs in there.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
+    /// The user who has created this one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub created_by: String,
     /// SHA-256 of each token and client certificate that signs the user in, as hexadecimal text. A revoked user has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub credentials: Vec<String>,

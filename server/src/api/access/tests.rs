@@ -83,16 +83,27 @@ impl World {
     }
 
     async fn ask(&self, who: &str, method: &str, path: &str, body: Option<&Value>) -> (u16, Value) {
-        let token = self.tokens.get(who).map_or(who, String::as_str);
-        let kind = match method {
-            "PATCH" => "application/merge-patch+json",
-            _ => "application/json",
+        let form = if method == "PATCH" {
+            "merge-patch+json"
+        } else {
+            "json"
         };
+        self.send(who, (method, form), path, body).await
+    }
+
+    async fn send(
+        &self,
+        who: &str,
+        (method, form): (&str, &str),
+        path: &str,
+        body: Option<&Value>,
+    ) -> (u16, Value) {
+        let token = self.tokens.get(who).map_or(who, String::as_str);
         let request = Request::builder().method(method).uri(path);
         let request = request
             .header(header::AUTHORIZATION, format!("Bearer {token}"))
             .header(header::HOST, "ledger.example:7440")
-            .header(header::CONTENT_TYPE, kind);
+            .header(header::CONTENT_TYPE, format!("application/{form}"));
         let body = body.map_or_else(Body::empty, |body| Body::from(body.to_string()));
         let answer = self.routes.clone().oneshot(request.body(body).unwrap());
         let answer = answer.await.unwrap();
@@ -138,12 +149,13 @@ async fn what_a_role_may_do_is_what_an_access_review_says() {
                 ("update", "PUT", false),
                 ("patch", "PATCH", false),
                 ("delete", "DELETE", false),
+                ("deletecollection", "DELETE", false),
                 ("get", "GET", true),
                 ("update", "PUT", true),
                 ("patch", "PATCH", true),
             ] {
                 let mut path = path_of(kind, "a");
-                if verb != "list" && verb != "create" {
+                if !["list", "create", "deletecollection"].contains(&verb) {
                     path += "/n1";
                 }
                 if status {
@@ -276,22 +288,29 @@ async fn each_field_is_written_by_its_owner_alone_whatever_the_method() {
     ] {
         for who in world.tokens.keys() {
             let may = *who == "owner" || writers.contains(who);
-            let path = format!("{path}?dryRun=All");
-            let (code, answer) = world.ask(who, "PATCH", &path, Some(&change)).await;
-            assert_eq!(
-                code,
-                if may { 200 } else { 403 },
-                "{who} PATCH {path} {change}: {answer}"
-            );
-            // The same as a whole object.
+            let path = format!("{path}?dryRun=All&fieldManager=test&force=true");
             let (_, mut object) = world.ask("owner", "GET", &path, None).await;
             super::super::patch::merge(&mut object, &change);
-            let (code, answer) = world.ask(who, "PUT", &path, Some(&object)).await;
-            assert_eq!(
-                code,
-                if may { 200 } else { 403 },
-                "{who} PUT {path} {change}: {answer}"
+            let parts = change.as_object().unwrap().keys();
+            let steps = parts.map(
+                |part| json!({"op": "add", "path": format!("/{part}"), "value": object[part]}),
             );
+            for (method, form, body) in [
+                ("PUT", "json", &object),
+                ("PATCH", "merge-patch+json", &change),
+                ("PATCH", "json-patch+json", &steps.collect()),
+                ("PATCH", "apply-patch+yaml", &object),
+            ] {
+                let (code, answer) = world.send(who, (method, form), &path, Some(body)).await;
+                let right = if may { 200 } else { 403 };
+                assert_eq!(
+                    code, right,
+                    "{who} {method} {form} {path} {change}: {answer}"
+                );
+            }
+            let strategic = ("PATCH", "strategic-merge-patch+json");
+            let (code, _) = world.send(who, strategic, &path, Some(&change)).await;
+            assert!([403, 415].contains(&code), "{who} {path}: {code}");
         }
     }
 }

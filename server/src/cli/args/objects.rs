@@ -1,10 +1,12 @@
 //! The commands for objects of any kind.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 
 use crate::cli::output::{Format, ReportFormat};
+use crate::cli::wait::Until;
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct GetArgs {
@@ -77,4 +79,24 @@ pub(in crate::cli) struct DeleteArgs {
     /// How to report
     #[arg(short, long, value_enum, default_value_t)]
     pub(in crate::cli) output: ReportFormat,
+}
+
+#[derive(Debug, Args)]
+pub(in crate::cli) struct WaitArgs {
+    /// class, address or claim, in any form, or KIND/NAME
+    pub(in crate::cli) kind: String,
+    /// The objects; an address may be named by its IP in any spelling
+    #[arg(value_name = "NAME")]
+    pub(in crate::cli) names: Vec<String>,
+    /// condition=TYPE, condition=TYPE=False, phase=PHASE, create or delete
+    #[arg(long = "for", value_name = "WHAT", default_value = "condition=Bound")]
+    pub(in crate::cli) until: Until,
+    /// How long to wait for all of them: seconds, or a time such as 5m
+    #[arg(long, value_name = "TIME", default_value = "60", value_parser = time)]
+    pub(in crate::cli) timeout: Duration,
+}
+
+fn time(text: &str) -> Result<Duration, humantime::DurationError> {
+    let seconds = text.parse().map(Duration::from_secs);
+    seconds.or_else(|_| humantime::parse_duration(text))
 }

@@ -150,7 +150,7 @@ pub(super) fn failed(error: &dyn std::fmt::Display) -> CliError {
 }
 
 /// Does something until the time is over; how long each took.
-async fn repeat(
+pub(super) async fn repeat(
     each: Duration,
     mut what: impl AsyncFnMut() -> Result<(), CliError>,
 ) -> Result<Vec<Duration>, CliError> {

@@ -35,12 +35,6 @@ pub(in crate::cli) async fn start(addresses: u32, terminal: &mut Terminal) -> Re
     let url = server.url();
     until(url, "readyz", |_| true).await?;
     let ready = began.elapsed();
-    let is_idle = |metrics: &str| {
-        let mut idle = metrics
-            .lines()
-            .filter(|line| line.starts_with("ipledger_controller_idle{"));
-        idle.all(|line| line.ends_with(" 1"))
-    };
     until(url, "metrics", is_idle).await?;
     let at_rest = began.elapsed();
     let resident = machine::resident(server.id());
@@ -63,15 +57,27 @@ pub(in crate::cli) async fn start(addresses: u32, terminal: &mut Terminal) -> Re
     terminal.print(&table)
 }
 
+/// Whether these metrics say that no controller has work.
+pub(super) fn is_idle(metrics: &str) -> bool {
+    let mut idle = metrics
+        .lines()
+        .filter(|line| line.starts_with("ipledger_controller_idle{"));
+    idle.all(|line| line.ends_with(" 1"))
+}
+
+/// The addresses that [`fill`] writes.
+pub(super) fn ips(addresses: u32) -> impl Iterator<Item = Ip> {
+    (1..=addresses).filter_map(|n| Ip::from_number(Family::V4, (10 << 24) + u128::from(n)))
+}
+
 /// A ledger of one class, whose addresses are as the binding core leaves them.
-async fn fill(file: &Path, addresses: u32) -> Result<(), CliError> {
+pub(super) async fn fill(file: &Path, addresses: u32) -> Result<(), CliError> {
     let store = SqliteStore::open(file, &Options::default()).await?;
     let mut class = IPAddressClass::default();
     class.metadata.name = "bench".to_owned();
     class.spec.provisioner = "none.example.com".to_owned();
     store.create_resource(&class).await?;
-    let all = (1..=addresses).map(|n| Ip::from_number(Family::V4, (10 << 24) + u128::from(n)));
-    let written = all.flatten().map(|ip| write(&store, ip));
+    let written = ips(addresses).map(|ip| write(&store, ip));
     let written = stream::iter(written).buffer_unordered(WRITERS);
     written.try_collect::<()>().await?;
     store.close().await?;
@@ -91,7 +97,11 @@ async fn write(store: &SqliteStore, ip: Ip) -> Result<(), StoreError> {
 }
 
 /// Asks the server until it answers well, and with this.
-async fn until(url: &str, path: &str, well: impl Fn(&str) -> bool) -> Result<(), CliError> {
+pub(super) async fn until(
+    url: &str,
+    path: &str,
+    well: impl Fn(&str) -> bool,
+) -> Result<(), CliError> {
     let asked = async {
         loop {
             if let Ok(answer) = get(&format!("{url}/{path}")).await

@@ -9,18 +9,18 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::error::WireStatus;
-use super::{Client, ClientError, Scope};
+use super::{Client, ClientError, Item, Scope};
 
 /// Longest line of a watch that is read: far above the largest object of any backend.
 const MAX_LINE: usize = 64 * 1024 * 1024;
 
 /// One line of a watch.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum WatchItem {
+pub(crate) enum WatchItem<T = Object> {
     /// The object came or changed.
-    Applied(Object),
+    Applied(T),
     /// The object went; its last state.
-    Deleted(Object),
+    Deleted(T),
     /// Everything up to this revision was delivered.
     Bookmark(String),
 }
@@ -28,19 +28,19 @@ pub(crate) enum WatchItem {
 impl Client {
     /// Follows a kind from just after this revision. The stream ends when the server ends it;
     /// after an error nothing follows.
-    pub(crate) async fn watch(
+    pub(crate) async fn watch<T: Item>(
         &self,
         kind: Kind,
         scope: &Scope,
         version: &str,
-    ) -> Result<BoxStream<'static, Result<WatchItem, ClientError>>, ClientError> {
+    ) -> Result<BoxStream<'static, Result<WatchItem<T>, ClientError>>, ClientError> {
         let request = self
             .http
             .get(self.kind_url(kind, scope.namespace.as_deref()))
             .query(&[("watch", "true"), ("allowWatchBookmarks", "true")])
             .query(&[("resourceVersion", version)])
             .query(&scope.query());
-        let (response, write) = self.send(request).await?;
+        let (response, write) = self.send(T::ask(request)).await?;
         let bytes = response.bytes_stream();
         let (client, name) = (self.clone(), scope.name.clone());
         let mut failed = false;
@@ -52,16 +52,19 @@ impl Client {
                     .map_err(|e| client.failed(&e, write))
             }
         }))
-        .map(move |line| client.watch_item(&line?))
+        .map(move |line| client.watch_item(kind, &line?))
         .filter(move |item| {
-            let other = |o: &Object| name.as_ref().is_some_and(|n| o.metadata.name != *n);
+            let other = |o: &T| {
+                name.as_ref()
+                    .is_some_and(|n| o.object().metadata.name != *n)
+            };
             ready(!matches!(item, Ok(WatchItem::Applied(o) | WatchItem::Deleted(o)) if other(o)))
         })
         .take_while(move |item| ready(!std::mem::replace(&mut failed, item.is_err())));
         Ok(items.boxed())
     }
 
-    fn watch_item(&self, line: &[u8]) -> Result<WatchItem, ClientError> {
+    fn watch_item<T: Item>(&self, kind: Kind, line: &[u8]) -> Result<WatchItem<T>, ClientError> {
         #[derive(Deserialize)]
         struct Event {
             r#type: String,
@@ -69,9 +72,10 @@ impl Client {
         }
         let event: Event = serde_json::from_slice(line)
             .map_err(|e| self.protocol(format!("an event of a watch that cannot be read: {e}")))?;
+        let read = |value| T::one(kind, value).map_err(|e| self.protocol(e));
         match event.r#type.as_str() {
-            "ADDED" | "MODIFIED" => Ok(WatchItem::Applied(self.read(event.object)?)),
-            "DELETED" => Ok(WatchItem::Deleted(self.read(event.object)?)),
+            "ADDED" | "MODIFIED" => Ok(WatchItem::Applied(read(event.object)?)),
+            "DELETED" => Ok(WatchItem::Deleted(read(event.object)?)),
             "BOOKMARK" => {
                 let version = event.object.pointer("/metadata/resourceVersion");
                 let version = version.and_then(Value::as_str).unwrap_or_default();

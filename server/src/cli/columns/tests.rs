@@ -1,6 +1,8 @@
+use ipledger_core::api::{Timestamp, names};
 use serde_json::json;
 
 use super::*;
+use crate::tables::explained::{age, short};
 
 const NOW: u64 = 1_800_000_000;
 
@@ -13,7 +15,9 @@ fn object(kind: Kind, mut value: serde_json::Value) -> Object {
 
 fn render(kind: Kind, objects: &[Object], wide: bool) -> String {
     let now = Timestamp::from_unix(NOW);
-    table(kind, objects, &View { wide, now }).render(false)
+    assert!(objects.iter().all(|object| object.kind == kind));
+    let lines: Vec<Line> = objects.iter().map(|o| Line::of(o.clone(), now)).collect();
+    table(&lines, wide).render(false)
 }
 
 fn claims() -> Vec<Object> {

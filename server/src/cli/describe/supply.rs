@@ -3,7 +3,7 @@
 use ipledger_core::api::{IPAddress, IPAddressClass};
 use ipledger_drivers::range::{Idle, Rest};
 
-use crate::cli::columns::workload;
+use crate::tables::explained::workload;
 
 /// So many addresses are named for each reason.
 const NAMED: usize = 5;

@@ -25,6 +25,8 @@ pub(in crate::cli) struct Request {
     pub(in crate::cli) namespace: Option<String>,
     /// The class of the addresses, instead of the default one.
     pub(in crate::cli) class: Option<String>,
+    /// The load balancer, if the class names none.
+    pub(in crate::cli) pin: Pin,
     /// Only say what would be done.
     pub(in crate::cli) dry_run: bool,
 }
@@ -41,6 +43,7 @@ pub(in crate::cli) async fn run(
     let store = kubernetes::open(&cluster, "ipledger").await?;
     let classes = store.list_all::<IPAddressClassSpec>().await?;
     let class = choose(&classes, request.class.as_deref())?;
+    let pin = Pin::of_class(&class, request.pin).map_err(CliError::Usage)?;
     let addresses = store.list_all::<IPAddressSpec>().await?.into_iter();
     let statuses = addresses.filter_map(|address| address.status);
     let served = statuses.filter_map(|status| Some(status.associated_to?.uid));
@@ -84,6 +87,7 @@ pub(in crate::cli) async fn run(
                 "{}/{} has {ip}, too; one claim serves one Service, so that both stay past the ledger",
                 other.namespace, other.name
             )),
+            None if let Some(obstacle) = pin.obstacle(&service) => Some(obstacle),
             None => import(&*store, &service, &ips, &class, request.dry_run).await?,
         };
         match reason {
@@ -179,9 +183,6 @@ async fn attempt(
             "it has {} {family} addresses, and a claim has one of each family; take the others from it first",
             of(family)
         )));
-    }
-    if let Some(obstacle) = Pin::ALL.iter().find_map(|pin| pin.obstacle(service)) {
-        return Ok(Some(obstacle));
     }
     let meta = &service.metadata;
     let key = Key::claim(&meta.namespace, &meta.name);

@@ -1,5 +1,6 @@
 //! `apply` when something goes wrong on the way, and what it makes of unusual manifests.
 
+use ipledger_core::api::names::ADDRESS_PROTECTION;
 use ipledger_core::store::ListOptions;
 
 use super::*;
@@ -95,7 +96,7 @@ async fn what_get_prints_changes_nothing_when_it_is_applied() {
 }
 
 #[tokio::test]
-async fn a_class_that_is_too_large_to_be_remembered_is_applied() {
+async fn a_class_with_15000_ranges_is_applied() {
     let mut bench = Bench::new().await;
     let ranges = |n: usize| {
         let items = (0..n).map(|i| format!("    - 10.{}.{}.0/24\n", i / 256, i % 256));
@@ -148,5 +149,120 @@ async fn a_class_that_its_driver_will_refuse_is_warned_of_and_applied() {
     assert!(
         json["warning"].as_str().unwrap().starts_with(start),
         "{json}"
+    );
+}
+
+fn address(labels: &Value, more: &Value) -> Value {
+    let mut address = json!({"apiVersion": Kind::IPAddress.api_version(), "kind": "IPAddress",
+        "metadata": {"name": "ip-192-0-2-7", "labels": labels}, "spec": more});
+    address["spec"]["address"] = json!("192.0.2.7");
+    address["spec"]["className"] = json!("c");
+    address
+}
+
+/// Applies an address; what is said of it, and what is stored then.
+async fn apply(bench: &mut Bench, manifest: &Value) -> (String, Value) {
+    (bench.terminal, bench.out, bench.err) = captured();
+    let code = bench
+        .run(&["apply", "-f", &file(&manifest.to_string()).path])
+        .await;
+    assert_eq!(code, 0, "{}", bench.err.text());
+    let said = bench
+        .out
+        .text()
+        .split_whitespace()
+        .last()
+        .unwrap()
+        .to_owned();
+    (
+        said,
+        bench.stored(&Key::address("ip-192-0-2-7")).await.to_value(),
+    )
+}
+
+#[tokio::test]
+async fn a_line_that_leaves_the_manifest_leaves_the_object_and_what_others_wrote_stays() {
+    let reserved =
+        json!({"claimRef": {"namespace": "n", "name": "gone"}, "reclaimPolicy": "Delete"});
+    let first = address(&json!({"x": "1", "y": "2"}), &reserved);
+    for made_by in ["ipledger apply", "a create", "kubectl apply"] {
+        let mut bench = Bench::new().await;
+        let mut object = Object::from_value(first.clone()).unwrap();
+        let key = object.key();
+        if made_by == "kubectl apply" {
+            let last = (crate::api::LAST_APPLIED.to_owned(), first.to_string());
+            object.metadata.annotations.extend([last]);
+        }
+        match made_by {
+            "ipledger apply" => assert_eq!(apply(&mut bench, &first).await.0, "created"),
+            _ => drop(bench.store.create(object).await.unwrap()),
+        }
+        let others = |object: &mut Object| {
+            object.fields["spec"]["claimRef"]["uid"] = json!("u");
+            object.metadata.add_finalizer("example.com/hold");
+            object
+                .metadata
+                .labels
+                .insert("z".to_owned(), "3".to_owned());
+        };
+        bench.change(&key, Part::Main, others).await;
+        if made_by != "kubectl apply" {
+            let (said, stored) = apply(&mut bench, &first).await;
+            assert_eq!(
+                (&*said, &stored["spec"]["claimRef"]["uid"]),
+                ("unchanged", &json!("u"))
+            );
+        }
+        let second = address(&json!({"x": "4"}), &json!({}));
+        let (said, stored) = apply(&mut bench, &second).await;
+        assert_eq!(said, "configured");
+        let left = address(
+            &json!({"x": "4", "z": "3"}),
+            &json!({"reclaimPolicy": "Retain"}),
+        );
+        assert_eq!(stored["spec"], left["spec"], "{made_by}");
+        assert_eq!(
+            stored["metadata"]["labels"], left["metadata"]["labels"],
+            "{made_by}"
+        );
+        assert_eq!(
+            stored["metadata"]["finalizers"],
+            json!(["example.com/hold"])
+        );
+        assert_eq!(
+            apply(&mut bench, &second).await,
+            ("unchanged".to_owned(), stored)
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_finalizer_of_the_ledger_stays_although_a_manifest_has_brought_it() {
+    let mut bench = Bench::new().await;
+    let plain = address(&json!({"x": "1"}), &json!({}));
+    let mut printed = plain.clone();
+    printed["metadata"]["finalizers"] = json!([ADDRESS_PROTECTION, "example.com/hold"]);
+    apply(&mut bench, &printed).await;
+    let (_, stored) = apply(&mut bench, &plain).await;
+    assert_eq!(
+        stored["metadata"]["finalizers"],
+        json!([ADDRESS_PROTECTION])
+    );
+}
+
+#[tokio::test]
+async fn the_first_manifest_of_a_class_replaces_its_parameters() {
+    let mut bench = Bench::new().await;
+    let class = |parameters: Value| {
+        json!({"apiVersion": Kind::IPAddressClass.api_version(), "kind": "IPAddressClass",
+        "metadata": {"name": "c"}, "spec": {"provisioner": "example.com/p", "parameters": parameters}})
+    };
+    let made = Object::from_value(class(json!({"a": 1, "misspelt": 2}))).unwrap();
+    bench.store.create(made).await.unwrap();
+    let manifest = file(&class(json!({"a": 1})).to_string());
+    assert_eq!(bench.run(&["apply", "-f", &manifest.path]).await, 0);
+    assert_eq!(
+        bench.stored(&Key::class("c")).await.fields["spec"]["parameters"],
+        json!({"a": 1})
     );
 }
