@@ -104,6 +104,8 @@ async fn connection(
     tls: Option<TlsAcceptor>,
     stop: flag::Receiver<bool>,
 ) {
+    // An event of a watch is a small write, which would wait until the one before it is acknowledged.
+    let _ = socket.set_nodelay(true);
     let mut peer = Peer {
         address,
         certificate: None,

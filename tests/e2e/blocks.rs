@@ -441,3 +441,16 @@ fn held_lent_and_resting_addresses_move_to_another_ledger() {
     }
     wait_for("all blocks go", || new.prints("ipam routes").is_empty());
 }
+
+#[test]
+fn an_old_copy_of_a_record_cannot_be_applied() {
+    let site = Site::new();
+    site.prints("ipam assign old --node n1 --ip 10.244.3.7");
+    let copy = site.folder.path().join("n1.yaml");
+    std::fs::write(&copy, site.prints("get ipholder n1 -o yaml")).unwrap();
+    site.prints("ipam release old");
+    site.prints("ipam assign new --node n1 --ip 10.244.3.7");
+    let said = site.run(&format!("apply -f {}", copy.display()));
+    assert!(said.err.contains("cannot be applied"), "{said:?}");
+    site.prints("ipam check");
+}

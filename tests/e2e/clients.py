@@ -57,6 +57,9 @@ def main(kubeconfig, path):
     # The typed one refuses an answer that lacks a required field.
     core = client.CoreV1Api()
     assert "default" in [namespace.metadata.name for namespace in core.list_namespace().items]
+    core.create_namespace(client.V1Namespace(metadata=client.V1ObjectMeta(name="typed")))
+    core.get_api_resources()
+    client.VersionApi().get_code()
     core.list_service_for_all_namespaces()
     core.list_event_for_all_namespaces()
     follow(path)

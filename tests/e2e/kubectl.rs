@@ -167,6 +167,17 @@ fn a_namespace_is_there_with_its_first_object_and_goes_with_all_that_is_in_it() 
     kubectl.shows("delete ns team --timeout=30s", &["deleted"]);
     let (_, left) = kubectl.run("get ns,lease,events,ipaddrclaim -A");
     assert!(left.contains("No resources found"), "{left}");
+    kubectl.shows("create namespace other --save-config", &["other created"]);
+    kubectl.shows(
+        "get namespace other -o yaml",
+        &["last-applied-configuration"],
+    );
+    kubectl.write(
+        "node.yaml",
+        "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\n",
+    );
+    kubectl.shows("create -f node.yaml", &["n1 created"]);
+    kubectl.shows("describe node n1", &["Non-terminated Pods"]);
 }
 
 #[test]

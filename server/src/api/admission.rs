@@ -72,6 +72,15 @@ pub(super) fn read_sent(
     target: &Target,
     validation: FieldValidation,
 ) -> Result<(Object, Warnings), ApiError> {
+    // Kubernetes knows its own kinds by the path, and typed clients rely on that.
+    if let Some(fields) = body.as_object_mut().filter(|_| target.kind.is_built_in()) {
+        fields
+            .entry("apiVersion")
+            .or_insert_with(|| target.kind.api_version().into());
+        fields
+            .entry("kind")
+            .or_insert_with(|| target.kind.name().into());
+    }
     tidy_metadata(&mut body);
     check_metadata(&body, target)?;
     let mut object = Object::from_value(body).map_err(|e| ApiError::bad_request(e.to_string()))?;

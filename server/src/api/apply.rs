@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use ipledger_core::api::Object;
+use ipledger_core::api::{Kind, Object};
 use ipledger_core::store::{Part, ReadAt, StoreError};
 use serde_json::Value;
 
@@ -23,6 +23,12 @@ pub(super) async fn apply(
     part: Part,
 ) -> Result<Response, ApiError> {
     let (validation, run) = (query.field_validation()?, query.run()?);
+    if target.kind == Kind::IPHolder {
+        return Err(ApiError::bad_request(
+            "the record of a node cannot be applied, because a merge could give one address to two workloads; change it with \
+             `ipledger ipam assign` and `ipledger ipam release`",
+        ));
+    }
     let is_forced = query.flag("force")?.unwrap_or(false);
     let name = query.text("fieldManager").ok_or_else(|| {
         ApiError::bad_request(

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::IntoResponse;
 use ipledger_core::api::Kind;
 use json_patch::PatchOperation;
@@ -15,7 +15,7 @@ use serde_saphyr::{Error as YamlError, UserMessageFormatter};
 
 use super::error::{ApiError, Reason};
 use super::json;
-use super::reviews;
+use super::protobuf;
 use super::{ApiState, MAX_BODY_BYTES};
 use crate::connections::ARRIVAL_AT_STOP;
 
@@ -28,12 +28,13 @@ pub(super) const MAX_DEPTH: usize = 64;
 /// How both parsers begin what they say about a body that is far deeper.
 const TOO_DEEP: &str = "recursion limit exceeded";
 /// Lists, objects and texts of a YAML body.
-const MAX_NODES: usize = 50_000;
+const MAX_NODES: usize = 25_000;
 /// Nodes that the aliases of a YAML body may add.
 const MAX_ALIASED: usize = 10_000;
 
-/// Content types of an object. A browser sends none of them without asking first.
-const OBJECT_TYPES: [MediaType; 2] = [MediaType::Json, MediaType::Yaml];
+/// Content types of an object. A browser sends none of them without asking first. The last is only for what
+/// [`protobuf`] reads.
+const OBJECT_TYPES: [MediaType; 3] = [MediaType::Json, MediaType::Yaml, MediaType::Protobuf];
 
 /// Content types of a patch. The first is only for kinds that Kubernetes itself owns.
 const PATCH_TYPES: [MediaType; 4] = [
@@ -103,12 +104,17 @@ impl FromRequest<ApiState> for ObjectBody {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, state: &ApiState) -> Result<ObjectBody, ApiError> {
-        let headers = request.headers().clone();
+        let headers = object_headers(&request, state);
+        let types = match (request.method(), request.extensions().get::<Kind>()) {
+            (&Method::POST, Some(Kind::Namespace)) => &OBJECT_TYPES[..],
+            _ => &OBJECT_TYPES[..2],
+        };
         let bytes = receive(request, state).await?;
         if bytes.is_empty() {
             return Ok(ObjectBody(None));
         }
-        let parse = match media_type(&headers, &OBJECT_TYPES)? {
+        let parse = match media_type(&headers, types)? {
+            MediaType::Protobuf => protobuf::namespace,
             MediaType::Yaml => yaml,
             _ => json,
         };
@@ -123,9 +129,8 @@ impl FromRequest<ApiState> for ReviewBody {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, state: &ApiState) -> Result<ReviewBody, ApiError> {
-        let types = [MediaType::Json, MediaType::Yaml, MediaType::Protobuf];
-        let parse = match media_type(request.headers(), &types)? {
-            MediaType::Protobuf => reviews::decode,
+        let parse = match media_type(&object_headers(&request, state), &OBJECT_TYPES)? {
+            MediaType::Protobuf => protobuf::review,
             MediaType::Yaml => yaml,
             _ => json,
         };
@@ -188,6 +193,18 @@ pub(super) async fn rewritten(
         bytes = value.to_string().into();
     }
     Ok(Request::from_parts(parts, bytes.into()))
+}
+
+/// As in Kubernetes, an object without a content type is JSON: the Python client names none. A web page can send such a body,
+/// too, so that this holds only where callers sign in.
+fn object_headers(request: &Request, state: &ApiState) -> HeaderMap {
+    let mut headers = request.headers().clone();
+    if state.access.is_some() {
+        headers
+            .entry(header::CONTENT_TYPE)
+            .or_insert(HeaderValue::from_static(MediaType::Json.as_str()));
+    }
+    headers
 }
 
 fn media_type(headers: &HeaderMap, accepted: &[MediaType]) -> Result<MediaType, ApiError> {

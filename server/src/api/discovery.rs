@@ -14,30 +14,37 @@ use super::{ApiState, events};
 const AGGREGATED: [&str; 3] = ["g=apidiscovery.k8s.io", "v=v2", "as=APIGroupDiscoveryList"];
 
 pub(super) fn router() -> Router<ApiState> {
-    let mut router = Router::new()
-        .route("/api", get(async |headers: HeaderMap| root(&headers, true)))
-        .route(
-            "/apis",
+    let mut pages = vec![
+        (
+            "/api".to_owned(),
+            get(async |headers: HeaderMap| root(&headers, true)),
+        ),
+        (
+            "/apis".to_owned(),
             get(async |headers: HeaderMap| root(&headers, false)),
-        )
-        .route("/version", get(async || Json(version())));
+        ),
+        ("/version".to_owned(), get(async || Json(version()))),
+    ];
     for (group, version) in group_versions() {
+        let list = get(async move || Json(resource_list(group, version)));
         if group.is_empty() {
-            let list = async move || Json(resource_list(group, version));
-            router = router.route(&format!("/api/{version}"), get(list));
+            pages.push((format!("/api/{version}"), list));
             continue;
         }
-        router = router
-            .route(
-                &format!("/apis/{group}"),
-                get(async move || Json(group_object(group, version))),
-            )
-            .route(
-                &format!("/apis/{group}/{version}"),
-                get(async move || Json(resource_list(group, version))),
-            );
+        pages.push((format!("/apis/{group}/{version}"), list));
+        pages.push((
+            format!("/apis/{group}"),
+            get(async move || Json(group_object(group, version))),
+        ));
     }
-    router
+    // The Python client asks with a slash at the end.
+    pages
+        .into_iter()
+        .fold(Router::new(), |router, (path, page)| {
+            router
+                .route(&path, page.clone())
+                .route(&format!("{path}/"), page)
+        })
 }
 
 /// Each kind with the group under which it is served. Events have two.

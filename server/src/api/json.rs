@@ -11,8 +11,9 @@ pub(super) const TWICE: &str = "the field ";
 /// How it begins about a value that is too large once it is read.
 pub(super) const TOO_MUCH: &str = "too many fields and items";
 
-/// Memory that a body may take when it is read. A small object takes a hundred times its text.
-const MOST: usize = 16 * 1024 * 1024;
+/// Memory that a body may take when it is read. A small object takes a hundred times its text, and the allocator keeps
+/// freed memory for each thread that has read one. The longest JSON patch has to fit.
+const MOST: usize = 9 * 1024 * 1024;
 const OF_A_VALUE: usize = size_of::<Value>();
 /// The smallest node of a map has room for eleven fields.
 const OF_AN_OBJECT: usize = 640;

@@ -312,7 +312,7 @@ pub(super) fn apply(
         // The core has added the uid to the name that was applied. Alone it names nobody.
         if after
             .pointer("/spec/claimRef")
-            .is_some_and(|claim| claim["name"].is_null())
+            .is_some_and(|claim| claim["name"].is_null() || claim["namespace"].is_null())
         {
             fields::remove(&mut after, &["f:spec", "f:claimRef"].map(str::to_owned));
         }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | which paths and methods exist | this file |
 //! | who asks, and from where; what he may do | `access`, `guard`, `reviews` |
-//! | query parameters, bodies | `query`, `body`, `json` |
+//! | query parameters, bodies | `query`, `body`, `json`, `protobuf` |
 //! | what is pruned, defaulted and refused on the way in | `admission` |
 //! | get and list, also as tables; watch; create, replace and delete | `read`, `list`, `table`, `watch`, `write` |
 //! | patches: merge and JSON patch, strategic merge patch, server-side apply | `patch`, `strategic`, `apply` |
@@ -49,6 +49,7 @@ mod namespaces;
 mod openapi;
 mod overlap;
 mod patch;
+mod protobuf;
 mod query;
 mod read;
 mod reviews;

@@ -5,13 +5,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use ipledger_core::api::Kind;
-use prost::Message;
 use serde_json::{Value, json};
 
 use super::ApiState;
 use super::body::ReviewBody;
 use super::discovery::served;
-use super::error::ApiError;
 use crate::access::{Act, Caller, Verb};
 
 pub(super) fn router() -> Router<ApiState> {
@@ -95,136 +93,4 @@ fn answer(mut review: Value, kind: &str) -> Response {
     review["apiVersion"] = json!("authorization.k8s.io/v1");
     review["kind"] = json!(kind);
     (StatusCode::CREATED, Json(review)).into_response()
-}
-
-/// What stands before each object that Kubernetes writes as a protocol buffer.
-const MAGIC: &[u8] = b"k8s\0";
-
-/// The frame around the object.
-#[derive(Clone, PartialEq, Message)]
-struct Unknown {
-    #[prost(message, optional, tag = "1")]
-    kind: Option<TypeMeta>,
-    #[prost(bytes = "vec", tag = "2")]
-    raw: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct TypeMeta {
-    #[prost(string, tag = "2")]
-    kind: String,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct AccessReview {
-    #[prost(message, optional, tag = "2")]
-    spec: Option<AccessSpec>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct AccessSpec {
-    #[prost(message, optional, tag = "1")]
-    resource: Option<Resource>,
-    #[prost(message, optional, tag = "2")]
-    page: Option<Page>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Resource {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(string, tag = "2")]
-    verb: String,
-    #[prost(string, tag = "3")]
-    group: String,
-    #[prost(string, tag = "4")]
-    version: String,
-    #[prost(string, tag = "5")]
-    resource: String,
-    #[prost(string, tag = "6")]
-    subresource: String,
-    #[prost(string, tag = "7")]
-    name: String,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Page {
-    #[prost(string, tag = "1")]
-    path: String,
-    #[prost(string, tag = "2")]
-    verb: String,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct RulesReview {
-    #[prost(message, optional, tag = "2")]
-    spec: Option<RulesSpec>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct RulesSpec {
-    #[prost(string, tag = "1")]
-    namespace: String,
-}
-
-/// Reads a review that kubectl has written as a protocol buffer.
-pub(super) fn decode(bytes: &[u8]) -> Result<Value, ApiError> {
-    let wrong = |e: &str| {
-        let text = format!("the body is no review as a protocol buffer of Kubernetes: {e}");
-        ApiError::bad_request(text)
-    };
-    let bytes = bytes
-        .strip_prefix(MAGIC)
-        .ok_or_else(|| wrong("it begins differently"))?;
-    let read = |e: prost::DecodeError| wrong(&e.to_string());
-    let frame = Unknown::decode(bytes).map_err(read)?;
-    if frame
-        .kind
-        .is_some_and(|kind| kind.kind == "SelfSubjectRulesReview")
-    {
-        let spec = RulesReview::decode(&*frame.raw).map_err(read)?.spec;
-        return Ok(json!({"spec": {"namespace": spec.unwrap_or_default().namespace}}));
-    }
-    let spec = AccessReview::decode(&*frame.raw).map_err(read)?.spec;
-    let AccessSpec { resource, page } = spec.unwrap_or_default();
-    let mut spec = json!({});
-    if let Some(r) = resource {
-        spec["resourceAttributes"] = json!({"namespace": r.namespace, "verb": r.verb, "group": r.group,
-            "version": r.version, "resource": r.resource, "subresource": r.subresource, "name": r.name});
-    }
-    if let Some(page) = page {
-        spec["nonResourceAttributes"] = json!({"path": page.path, "verb": page.verb});
-    }
-    Ok(json!({"spec": spec}))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_review_is_read_from_a_protocol_buffer() {
-        let resource = Resource {
-            verb: "get".to_owned(),
-            resource: "ipaddresses".to_owned(),
-            ..Resource::default()
-        };
-        let spec = AccessSpec {
-            resource: Some(resource),
-            page: None,
-        };
-        let review = AccessReview { spec: Some(spec) };
-        let frame = Unknown {
-            kind: None,
-            raw: review.encode_to_vec(),
-        };
-        let body = [MAGIC, &frame.encode_to_vec()].concat();
-        let read = decode(&body).unwrap();
-        assert_eq!(
-            read.pointer("/spec/resourceAttributes/resource"),
-            Some(&json!("ipaddresses"))
-        );
-        assert!(decode(b"k8s\0\xff\xff").is_err());
-        assert!(decode(b"{}").is_err());
-    }
 }

@@ -12,6 +12,9 @@ use super::client::{Client, ClientError, Item, Scope, WatchItem};
 /// A server that ends watches at once is asked again only after this.
 const PAUSE: Duration = Duration::from_millis(200);
 
+/// The pause before a server that is away is asked again.
+pub(super) const RETRY: Duration = Duration::from_millis(500);
+
 /// So many watches may break while they are opened before that is an error.
 const MAX_BROKEN: u32 = 3;
 

@@ -1,21 +1,17 @@
 //! `ipledger ipam routes`: which node each block is to be routed to.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::{HeldBlock, IPBlock, IPHolder, Key, Kind, Object};
 
 use super::client::{Client, ClientError, Scope};
 use super::exit::CliError;
-use super::follow::{Follower, Seen};
+use super::follow::{Follower, RETRY, Seen};
 use super::output::Terminal;
 
 /// A route: where to, and the node.
 type Route = (String, String);
-
-/// The pause between two attempts to reach a server that is away.
-const RETRY: Duration = Duration::from_millis(500);
 
 /// Prints the routes that there are and then each change, in the words of `ip route`, until it is stopped. It outlasts
 /// restarts of the server, because only this process knows which routes it has to take back.

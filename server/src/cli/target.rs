@@ -157,11 +157,15 @@ fn find_kind(word: &str) -> Result<Kind, CliError> {
         "claim" | "claims" => Some(Kind::IPAddressClaim),
         "address" | "addresses" => Some(Kind::IPAddress),
         "class" | "classes" => Some(Kind::IPAddressClass),
+        "pool" | "pools" => Some(Kind::IPPool),
         _ => None,
     };
     short.or_else(|| Kind::find_resource(word)).ok_or_else(|| {
         let known = Kind::OFFERED
-            .map(|k| format!("{} ({})", k.plural(), k.short_name()))
+            .map(|k| match k.short_name() {
+                "" => k.plural().to_owned(),
+                short => format!("{} ({short})", k.plural()),
+            })
             .join(", ");
         CliError::Usage(format!(
             "`{word}` is not a kind; known are {known}, or just classes, addresses, claims"

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use futures::future::join_all;
 use ipledger_core::api::{Key, Object};
 use serde_json::Value;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
-use super::client::{Client, Scope};
+use super::client::{Client, ClientError, Scope};
 use super::exit::{CliError, Failures, about};
-use super::follow::{Follower, Seen};
+use super::follow::{Follower, RETRY, Seen};
 use super::output::{Terminal, key_name};
 
 /// The state that is waited for.
@@ -123,8 +123,18 @@ async fn one(client: &Client, key: &Key, until: &Until, limit: Duration) -> Resu
         };
         let late =
             |_| CliError::TimeOut(format!("the time for {} is over: {unmet}", key_name(key)));
-        seen = timeout(limit.saturating_sub(began.elapsed()), follower.next())
+        seen = timeout(limit.saturating_sub(began.elapsed()), next(&mut follower))
             .await
             .map_err(late)?;
+    }
+}
+
+/// The next change, also if the server restarts meanwhile.
+async fn next(follower: &mut Follower) -> Result<Seen, ClientError> {
+    loop {
+        match follower.next().await {
+            Err(e) if e.is_retryable() => sleep(RETRY).await,
+            seen => return seen,
+        }
     }
 }

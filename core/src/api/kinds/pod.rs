@@ -68,6 +68,7 @@ impl ResourceSpec for PodSpec {
             Column::new("IP", ".status.podIP"),
             Column::new("Node", ".spec.nodeName"),
         ],
+        selectable: &["spec.nodeName", "status.phase"],
         ..Definition::OF_KUBERNETES
     };
     type Status = PodStatus;

@@ -709,3 +709,17 @@ async fn a_new_object_has_only_what_its_maker_may_write() {
         assert!(answer["status"]["phase"].is_null(), "{answer}");
     }
 }
+
+#[tokio::test]
+async fn a_body_without_a_content_type_is_json_for_those_who_sign_in() {
+    let world = World::new().await;
+    let request = Request::post("/api/v1/nodes")
+        .header(
+            header::AUTHORIZATION,
+            format!("Bearer {}", world.tokens["owner"]),
+        )
+        .header(header::HOST, "ledger.example:7440")
+        .body(Body::from(r#"{"metadata": {"name": "n7"}}"#));
+    let answer = world.routes.clone().oneshot(request.unwrap()).await;
+    assert_eq!(answer.unwrap().status(), 201);
+}

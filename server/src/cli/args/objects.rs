@@ -10,7 +10,7 @@ use crate::cli::wait::Until;
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct GetArgs {
-    /// classes, addresses or claims, in any form, or KIND/NAME
+    /// classes, addresses, claims, pools or any other kind, or KIND/NAME
     pub(in crate::cli) kind: String,
     /// Only these objects; an address may be named by its IP in any spelling
     #[arg(value_name = "NAME")]
@@ -61,7 +61,7 @@ pub(in crate::cli) struct ApplyArgs {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct DeleteArgs {
-    /// classes, addresses or claims, in any form, or KIND/NAME
+    /// classes, addresses, claims, pools or any other kind, or KIND/NAME
     #[arg(required_unless_present = "filename", conflicts_with = "filename")]
     pub(in crate::cli) kind: Option<String>,
     /// The objects; an address may be named by its IP in any spelling

@@ -35,9 +35,9 @@ pub(in crate::cli) async fn api(
     let server = Served::start(&served::serve(&Location::File(file))).await?;
     until(server.url(), "readyz", |_| true).await?;
     until(server.url(), "metrics", is_idle).await?;
-    terminal.line(&format!(
+    terminal.print(&format!(
         "{addresses} addresses on sqlite, {CALLERS} callers, {} s each, {} cores shared with the server; new claims are bound \
-         meanwhile\n{}\n\nwatches  requests  a second  p50 ms  p99 ms",
+         meanwhile\n{}\n\nwatches  requests  a second  p50 ms  p99 ms\n",
         each.as_secs(),
         machine::cores(),
         list(&server).await?,
@@ -74,8 +74,8 @@ pub(in crate::cli) async fn api(
         lines = load.measure(watches) => lines,
         ended = read => ended,
     }?;
-    terminal.line(&format!(
-        "{lines}\n{} watches are still open, and got {events} events",
+    terminal.print(&format!(
+        "{lines}\n{} watches are still open, and got {events} events\n",
         all.len()
     ))
 }
