@@ -13,6 +13,8 @@ use super::roles::runs_all;
 const AT_ONCE: usize = 32;
 /// The same of those who run the ledger.
 const AT_ONCE_FOR_OPERATORS: usize = 512;
+/// Requests that may wait, for each one that is worked on. Each keeps the buffers of a connection.
+const WAITING: usize = 3;
 /// Memory that the bodies of one user may take at once, in KiB.
 const MEMORY: u32 = 16 * 1024;
 /// So much memory a body may take for each of its bytes, up to [`OF_A_BODY`].
@@ -33,6 +35,7 @@ const BURST: f64 = 5_000.0;
 /// What one user still may ask.
 pub(crate) struct Limits {
     requests: Arc<Semaphore>,
+    waiting: Semaphore,
     memory: Arc<Semaphore>,
     lists: Arc<Semaphore>,
     watches: Arc<Semaphore>,
@@ -72,6 +75,7 @@ impl Limits {
         };
         Limits {
             requests: Arc::new(Semaphore::new(at_once)),
+            waiting: Semaphore::new(WAITING * at_once),
             memory: Arc::new(Semaphore::new(MEMORY as usize)),
             lists: Arc::new(Semaphore::new(LISTS)),
             watches: Arc::new(Semaphore::new(WATCHES)),
@@ -92,6 +96,7 @@ impl Limits {
         }
         let memory = (bytes.saturating_mul(GROWTH) / 1024).min(OF_A_BODY);
         let memory = u32::try_from(memory).unwrap_or(MEMORY);
+        let _waits = self.waiting.try_acquire().map_err(|_| TooMuch::Requests)?;
         let turn = async {
             let request = Arc::clone(&self.requests).acquire_owned().await;
             let memory = Arc::clone(&self.memory).acquire_many_owned(memory).await;
@@ -140,6 +145,9 @@ impl Bucket {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+    use futures::future::join_all;
+
     use super::*;
 
     #[test]
@@ -153,5 +161,21 @@ mod tests {
         let taken = times.filter(|now| bucket.take(*now)).count();
         // 20 s, and what had been saved up.
         assert!((14_900..=15_100).contains(&taken), "{taken}");
+    }
+
+    #[tokio::test]
+    async fn a_request_behind_a_full_line_is_refused_at_once() {
+        let limits = Limits::of(&UserSpec::default());
+        let turns = join_all((0..AT_ONCE).map(|_| limits.request(0))).await;
+        let mut line: Vec<_> = (0..WAITING * AT_ONCE)
+            .map(|_| Box::pin(limits.request(0)))
+            .collect();
+        assert!(line.iter_mut().all(|waits| waits.now_or_never().is_none()));
+        assert!(matches!(
+            limits.request(0).now_or_never(),
+            Some(Err(TooMuch::Requests))
+        ));
+        drop(turns);
+        assert!(line.remove(0).await.is_ok());
     }
 }
