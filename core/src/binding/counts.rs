@@ -272,7 +272,9 @@ fn found_slot(
     let was_bound = |a: &IPAddress| is_unclear && (a.status.is_none() || says_bound_to(a, uid));
     // It was marked for deletion as it was bound. A claim that names it can have no other one, and would keep it
     // from going without being served by it.
-    let is_the_one = |a: &IPAddress| a.metadata.name == claim.spec.address_name;
+    let is_the_one = |a: &IPAddress| {
+        a.metadata.name == claim.spec.address_name && claim.spec.family.families() == [wanted]
+    };
     let keeps = |a: &IPAddress| was_bound(a) || says_held_for_good(a, uid) || is_the_one(a);
     let bound: Vec<&Arc<IPAddress>> = candidates()
         .filter(|a| holder_uid(a) == uid)

@@ -40,6 +40,10 @@ pub(super) fn plan(
         let Some(why) = passed_over(view, claim, assignment, address) else {
             continue;
         };
+        // The read of the claim may be older than that state (rule absence-needs-proof). Its watch event requeues the claim.
+        if view.ahead_of_cache.contains(&address.metadata.name) {
+            continue;
+        }
         prove(view, claim, why)?;
         if address.metadata.is_deleting() {
             plan.writes.extend(let_go(address, view.now));

@@ -126,6 +126,8 @@ impl Oracle {
             if let Some(claim) = live.filter(|_| held)
                 && claim.spec.address_name == *name
                 && claim.phase() == Some(ClaimPhase::Pending)
+                // One that could never serve the claim stays for its workload.
+                && (!used || claim.spec.family.families() == address.ip().map(|ip| ip.family()).as_slice())
                 && !reports(claim, name)
             {
                 out.push(format!(

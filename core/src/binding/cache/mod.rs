@@ -266,6 +266,18 @@ impl Cache {
                     .is_some_and(|r| r.key() == *key && (r.uid.is_empty() || r.uid == uid))
             })
             .collect();
+        let is_ahead = |read: &&Arc<IPAddress>| {
+            let cached = self.addresses.get(&read.key());
+            cached.is_some_and(|cached| {
+                cached.metadata.resource_version < read.metadata.resource_version
+            })
+        };
+        view.ahead_of_cache = view
+            .addresses
+            .iter()
+            .filter(is_ahead)
+            .map(|a| a.metadata.name.clone())
+            .collect();
         let status = object.status.iter();
         let reported = status.flat_map(|s| s.addresses.iter().chain(&s.lost_addresses));
         let mut named: Vec<&str> = reported.map(|e| e.name.as_str()).collect();
