@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Poll;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::Object;
@@ -187,6 +187,8 @@ struct History {
 struct Record {
     clock: AtomicU64,
     values: AtomicU64,
+    /// How long the last call took that was answered, in milliseconds.
+    took: AtomicU64,
     calls: Mutex<Vec<Call>>,
 }
 
@@ -286,7 +288,11 @@ impl Client {
         match self.random.below(9) {
             0 | 1 if self.give_up => Patience::Polls(self.random.below(16)),
             2 if self.give_up => {
-                Patience::Time(Duration::from_millis(1 + self.random.below(4) as u64))
+                // In quarters of a call, so that a slow backend has begun to write by then, too.
+                let quarter = (self.record.took.load(SeqCst) / 4).max(1);
+                Patience::Time(Duration::from_millis(
+                    quarter * (1 + self.random.below(4) as u64),
+                ))
             }
             _ => Patience::Endless,
         }
@@ -296,9 +302,14 @@ impl Client {
     async fn call(&mut self, key: usize, op: Op) {
         let patience = self.patience();
         let tick = || self.record.clock.fetch_add(1, SeqCst);
-        let began = tick();
+        let (began, clock) = (tick(), Instant::now());
         let result = patience.wait(self.ask(key, op)).await;
         let answered = tick();
+        if result.is_some() {
+            self.record
+                .took
+                .store(clock.elapsed().as_millis() as u64, SeqCst);
+        }
         let answer = match result {
             Some(Ok(object)) => {
                 let gone = matches!(op, Op::Delete { .. });

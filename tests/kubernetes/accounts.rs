@@ -4,7 +4,7 @@
 use ipledger_tests::kubernetes::Answer;
 use serde_json::json;
 
-use crate::binding::items;
+use crate::binding::{at_rest, items};
 use crate::cases;
 use crate::cluster::{TEAM, address, claim, class, eventually};
 use crate::components::Name;
@@ -61,6 +61,7 @@ fn the_accounts_of_the_chart_may_do_all_that_they_must(cluster: &mut Installatio
             .map(|c| c["metadata"]["annotations"].to_string());
         said.into_iter().any(|a| a.contains("FamilyUnavailable"))
     });
+    at_rest(cluster);
     cluster.ctl(&[
         "delete",
         "ipaddrclaim",

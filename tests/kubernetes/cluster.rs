@@ -160,6 +160,16 @@ impl Cluster {
         object
     }
 
+    /// An API server refuses claims until it has found the kind that a policy of the chart reads.
+    pub(crate) fn until_claims_are_taken(&self) {
+        let probe = claim("probe", json!({"className": "public"}));
+        let path = format!("{}?dryRun=All", path(Kind::IPAddressClaim, TEAM));
+        eventually("claims are taken", || {
+            self.ask("POST", &path, Some(&probe))
+                .is_ok_and(|(code, _)| code == 201)
+        });
+    }
+
     /// Waits until these claims of a namespace are bound.
     pub(crate) fn wait_bound(&self, namespace: &str, names: &[&str]) {
         eventually("the claims are bound", || {

@@ -138,9 +138,11 @@ async fn what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his
     let collector = Pod::of(&cluster, Name::Collector, Election::Lease("3s")).start();
     collector.assert_probed();
     until_held(&cluster, "n1", &["web"]);
+    eventually("no leak is left", || {
+        let (code, leaks) = collector.ask("/ipam/v1/leaks");
+        code == 200 && leaks["leaks"] == json!([])
+    });
     assert_eq!(held(&cluster, "n2").unwrap(), ["db", "machine", "vxlan"]);
-    let (code, leaks) = collector.ask("/ipam/v1/leaks");
-    assert_eq!((code, &leaks["leaks"]), (200, &json!([])));
 
     // The next pod of that name waits for a node, and has no address yet.
     delete(&cluster, &["node", "n2"]);
@@ -163,8 +165,10 @@ async fn what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his
         };
         told("node/n1") && told("ippool/four")
     });
-    let released = collector.metric(r#"ipam_allocations_gc_reclamations{ippool="six",node="n1"} "#);
-    assert_eq!(released.as_deref(), Some("1"));
+    let released = r#"ipam_allocations_gc_reclamations{ippool="six",node="n1"} "#;
+    eventually("it is counted", || {
+        collector.metric(released).as_deref() == Some("1")
+    });
     assert!(collector.stop().success());
 
     // All of this happens while no collector runs, so that the next one starts with empty caches.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::binding::items;
+use crate::binding::{at_rest, items};
 use crate::cases;
 use crate::cluster::{Cluster, TEAM, address, claim, class, eventually};
 use crate::installation::Installation;
@@ -84,6 +84,8 @@ fn a_claim_that_cannot_be_bound_has_an_event_that_says_why_and_one_when_it_is_bo
     eventually("the address can be bound", || {
         cluster.get("ipaddr", "ip-198-18-0-2")["status"]["phase"] == "Available"
     });
+    // The other core has to see it, too.
+    at_rest(cluster);
     cluster.create(&claim(
         "calm",
         json!({"className": "static", "addressName": "ip-198-18-0-2"}),

@@ -82,6 +82,7 @@ impl Installation {
 
     /// Starts the components and waits until they work.
     pub(crate) fn start(&mut self, replicas: Replicas) {
+        self.until_claims_are_taken();
         let (each, election) = match replicas {
             Replicas::One => (1, Election::Lease("15s")),
             Replicas::TwoWithoutElection => (2, Election::None),

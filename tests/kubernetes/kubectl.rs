@@ -150,6 +150,13 @@ fn the_tables_show_every_address_and_fit_a_terminal(cluster: &mut Installation) 
             hand_made("ip-203-0-113-7", "203.0.113.7"),
             hand_made("ip-203-0-113-8", "203.0.113.8"),
             hand_made("ip-2001-db8--8", "2001:db8::8"),
+        ],
+    );
+    // A core that sees a claim before its address records the default class.
+    at_rest(cluster);
+    create(
+        cluster,
+        &[
             claim("frontend", json!({"family": "Dual"})),
             claim("mail", json!({"addressName": "ip-203-0-113-7"})),
             claim("old", json!({"addressName": "ip-203-0-113-8"})),
@@ -163,6 +170,7 @@ fn the_tables_show_every_address_and_fit_a_terminal(cluster: &mut Installation) 
         let reason = cluster.ctl(&["get", "ipaddrclaim", "waits", "-n", TEAM, "-o", waits]);
         reason == "PoolExhausted"
     });
+    at_rest(cluster);
     for (kind, file) in [
         ("ipaddrclaim", "claims.txt"),
         ("ipaddr", "addresses.txt"),

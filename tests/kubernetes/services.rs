@@ -71,24 +71,16 @@ impl Site {
         for name in [Name::Core, Name::Range, Name::Association] {
             site.start(name);
         }
-        site.until_claims_are_taken();
+        site.cluster.until_claims_are_taken();
         site.define("public", &["203.0.113.0/28", "2001:db8:1::/120"]);
         site
-    }
-
-    /// An API server refuses claims until it has found the kind that a policy of the chart reads.
-    fn until_claims_are_taken(&self) {
-        let probe = claim("probe", json!({"className": "public"}));
-        eventually("claims are taken", || {
-            self.cluster.send(&["create", "--dry-run=server"], &probe).0
-        });
     }
 
     fn restart_api_server(&mut self) {
         self.cluster.kill();
         self.cluster.start_again();
         self.cluster.wait_until_served();
-        self.until_claims_are_taken();
+        self.cluster.until_claims_are_taken();
         // MetalLB may end when it finds no API server, and its node would start it again.
         if !self.metallb.as_mut().is_some_and(Process::is_running) {
             self.start_metallb();

@@ -4,7 +4,7 @@
 use ipledger_tests::kubernetes::NOBODY;
 use serde_json::{Value, json};
 
-use crate::binding::items;
+use crate::binding::{at_rest, items};
 use crate::cases;
 use crate::cluster::{TEAM, address, claim, class, eventually, list};
 use crate::installation::Installation;
@@ -137,6 +137,8 @@ fn a_namespace_with_bound_claims_is_deleted_and_its_addresses_reclaimed(
         all.filter(|a| a["spec"]["claimRef"]["namespace"] == namespace)
             .collect()
     };
+    // Two drivers may each have provided one, and the second one is taken back.
+    at_rest(cluster);
     let before = addresses();
     assert_eq!(before.len(), 4, "{before:#?}");
 

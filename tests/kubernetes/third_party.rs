@@ -86,7 +86,9 @@ fn a_claim_goes_from_stamp_to_workload_to_tear_down(cluster: &mut Installation) 
         let left = items(site.cluster, "ipaddr");
         left.len() == 1 && left[0]["status"]["phase"] == "Released"
     });
-    // An administrator lets somebody else have it, without the driver, and gives it up in the end.
+    // An administrator lets somebody else have it, without the driver, and gives it up in the end. A driver at work could
+    // provide another address before a core has seen that this one is free.
+    assert!(driver.stop().success());
     let clear = json!([{"op": "remove", "path": "/spec/claimRef"}]).to_string();
     site.cluster
         .ctl(&["patch", "ipaddr", &kept, "--type=json", "-p", &clear]);
@@ -94,8 +96,11 @@ fn a_claim_goes_from_stamp_to_workload_to_tear_down(cluster: &mut Installation) 
         .create(&claim("next", json!({"className": "stays"})));
     site.wait("Bound", &["next"]);
     assert_eq!(site.reported("next"), [(kept.clone(), kept_ip.clone())]);
+    let driver = site.driver(&[]);
     site.cluster.ctl(&[&delete[..], &["ipaddrclaim"]].concat());
-    assert_eq!(site.in_backend("reserved"), [kept_ip.as_str()]);
+    eventually("only that one is reserved", || {
+        site.in_backend("reserved") == [kept_ip.as_str()]
+    });
     site.cluster
         .ctl(&["delete", "ipaddr", &kept, "--timeout=60s"]);
     assert!(site.in_backend("reserved").is_empty());

@@ -6,7 +6,7 @@ use std::path::Path;
 use ipledger_tests::kubernetes::succeed;
 use serde_json::{Value, json};
 
-use crate::binding::items;
+use crate::binding::{at_rest, items};
 use crate::cases;
 use crate::chart::{self, CHART, RELEASE, SYSTEM, helm};
 use crate::cluster::{Cluster, TEAM, address, claim, class, eventually};
@@ -116,6 +116,7 @@ fn objects_of_older_definitions_outlive_an_upgrade(replicas: Replicas) {
             .to_string()
             .contains("InvalidSpec")
     });
+    at_rest(&cluster);
     let before = kept(&cluster);
     let claims = items(&cluster, "ipaddrclaim");
     assert!(
