@@ -10,7 +10,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use serde_json::Value;
 
-use crate::process::{PATIENCE, PAUSE};
+use crate::program::PATIENCE;
 
 /// A user of a server that wants to know who asks.
 #[derive(Clone)]
@@ -57,7 +57,9 @@ impl User {
         let end = Instant::now() + PATIENCE;
         loop {
             match self.ask_once(method, path, body) {
-                Ok((429, _)) if Instant::now() < end => std::thread::sleep(5 * PAUSE),
+                Ok((429, _)) if Instant::now() < end => {
+                    std::thread::sleep(Duration::from_millis(100))
+                }
                 answer => return answer,
             }
         }
