@@ -76,8 +76,13 @@ fn root(headers: &HeaderMap, is_core: bool) -> Response {
     ([(header::CONTENT_TYPE, media_type)], list.to_string()).into_response()
 }
 
+/// The `GroupVersionKind` of Kubernetes.
+pub(super) fn identity(group: &str, kind: Kind) -> Value {
+    json!({"group": group, "version": kind.version(), "kind": kind.name()})
+}
+
 fn aggregated(group: &str, kind: Kind) -> Value {
-    let answer = json!({"group": group, "version": kind.version(), "kind": kind.name()});
+    let answer = identity(group, kind);
     let (main, status) = resources(group, kind);
     let status = status.map(
         |status| json!({"subresource": "status", "responseKind": answer, "verbs": status["verbs"]}),

@@ -13,7 +13,7 @@ use prost::Message;
 use serde_json::{Map, Value, json};
 
 use super::ApiState;
-use super::discovery::{group_versions, kinds};
+use super::discovery::{group_versions, identity, kinds};
 use super::events;
 
 /// What Kubernetes calls the schema of the metadata.
@@ -102,10 +102,6 @@ fn schema_name(group: &str, kind: Kind) -> String {
     let group = group.split('.').rev().filter(|part| !part.is_empty());
     let parts: Vec<&str> = group.chain([kind.version(), kind.name()]).collect();
     parts.join(".")
-}
-
-fn identity(group: &str, kind: Kind) -> Value {
-    json!({"group": group, "version": kind.version(), "kind": kind.name()})
 }
 
 fn schema(group: &str, kind: Kind) -> Value {

@@ -50,6 +50,9 @@ pub(super) async fn first(
     kind: Kind,
     own: &RangeSet,
 ) -> Result<Option<(Key, IpRange)>, StoreError> {
+    if own.ranges().next().is_none() {
+        return Ok(None);
+    }
     let others: &[Kind] = match kind {
         Kind::IPPool => &[Kind::IPAddressClass, Kind::IPAddress],
         _ => &[Kind::IPPool],

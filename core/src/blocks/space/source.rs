@@ -186,7 +186,10 @@ impl Space {
             Lack::Count(_, count) => (count as u128).div_ceil(room.into()),
             Lack::Ip(_) => 1,
         };
-        with_at_least(share).or_else(|| with_at_least(1))
+        match with_at_least(share) {
+            None if share > 1 => with_at_least(1),
+            found => found,
+        }
     }
 
     /// The pools that may serve a request, the preferred one first.
