@@ -102,13 +102,10 @@ fn claims_are_bound_shown_and_given_back(cluster: &mut Installation) {
         let row = table.lines().find(|l| l.starts_with(name)).unwrap();
         row.split_whitespace().collect()
     };
-    let mail = row("mail");
     assert_eq!(
-        [mail[1], mail[2], mail[4]],
-        ["Bound", "IPv4", "203.0.113.7"]
+        row("mail")[..5],
+        ["mail", "Bound", "IPv4", "static", "203.0.113.7"]
     );
-    // A core that has seen the claim before its address has taken the default class for it.
-    assert!(["static", "standard"].contains(&mail[3]), "{mail:?}");
     let dual = row("dual")[4].to_owned();
     let (four, six) = dual.split_once(',').unwrap();
     assert!(

@@ -43,17 +43,6 @@ fn good(reason: &str) -> (String, String) {
     ("Normal".to_owned(), reason.to_owned())
 }
 
-/// Waits until the claim is bound and an event has ended its warning.
-///
-/// A core may re-read the address as free before its cache has it. The warning then ends one step before the binding.
-fn until_good_news(cluster: &Cluster, about: &str) {
-    cluster.wait_bound(TEAM, &[about]);
-    let ends = BTreeSet::from([good("Bound"), good("WaitingForProvisioning")]);
-    eventually("good news follow", || {
-        !told(cluster, about).is_disjoint(&ends)
-    });
-}
-
 /// A class without a driver, of which addresses are made by hand.
 fn create_static_class(cluster: &Cluster) {
     let spec = json!({"provisioner": "example.com/none", "reclaimPolicy": "Delete"});
@@ -80,7 +69,9 @@ fn a_claim_that_cannot_be_bound_has_an_event_that_says_why_and_one_when_it_is_bo
         told(cluster, "web") == warned
     });
     create_address(cluster, "198.18.0.1");
-    until_good_news(cluster, "web");
+    eventually("good news follow", || {
+        told(cluster, "web").contains(&good("Bound"))
+    });
     let shown = cluster.ctl(&["describe", "ipaddrclaim", "web", "-n", TEAM]);
     let events = shown.split("Events:").nth(1).unwrap();
     assert!(
@@ -113,7 +104,9 @@ fn good_news_are_told_by_a_core_that_has_not_given_the_warning_itself(cluster: &
     });
     cluster.restart();
     create_address(cluster, "198.18.0.1");
-    until_good_news(cluster, "web");
+    eventually("good news follow", || {
+        told(cluster, "web").contains(&good("Bound"))
+    });
 }
 
 fn a_claim_with_the_longest_name_has_events(cluster: &mut Installation) {
@@ -125,7 +118,9 @@ fn a_claim_with_the_longest_name_has_events(cluster: &mut Installation) {
         told(cluster, &long).contains(&warning("AddressNotFound"))
     });
     create_address(cluster, "198.18.0.1");
-    until_good_news(cluster, &long);
+    eventually("good news follow", || {
+        told(cluster, &long).contains(&good("Bound"))
+    });
 }
 
 fn an_event_that_is_told_again_is_counted_and_one_that_was_deleted_is_made_anew(

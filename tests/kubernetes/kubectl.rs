@@ -152,8 +152,6 @@ fn the_tables_show_every_address_and_fit_a_terminal(cluster: &mut Installation) 
             hand_made("ip-2001-db8--8", "2001:db8::8"),
         ],
     );
-    // A core that sees a claim before its address records the default class.
-    at_rest(cluster);
     create(
         cluster,
         &[

@@ -124,6 +124,11 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
     if !told.is_empty() && told != status::bound_reason(&desired.conditions) && is_old {
         return Err(vec![Need::Read(Key::address(&claim.spec.address_name))]);
     }
+    // Who holds the address and who gets it next is known only once the cache has it, too.
+    let is_ahead = view.ahead_of_cache.contains(&claim.spec.address_name);
+    if is_ahead && desired.phase == Some(ClaimPhase::Pending) && !view.addresses_current {
+        return Err(vec![Need::Barrier(Kind::IPAddress)]);
+    }
     // The same of what is parked for it, which may be gone again.
     let parked = |all| find_condition(all, condition::ADDRESS_PARKED).map(|c| c.message.clone());
     if parked(claim.conditions()) != parked(&desired.conditions) && !view.addresses_current {

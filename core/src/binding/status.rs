@@ -118,6 +118,12 @@ fn write_conditions(
     status: &mut IPAddressClaimStatus,
 ) {
     let (generation, now) = (claim.metadata.generation, view.now);
+    // Until the address that a claim names exists, the default class is only a guess at who will make it.
+    let is_wrong_guess = claim.phase() == Some(ClaimPhase::Pending)
+        && held.iter().any(|address| {
+            address.metadata.name == claim.spec.address_name
+                && address.spec.class_name != status.class_name
+        });
     let all: &mut Vec<Condition> = &mut status.conditions;
     if findings.class_consulted {
         let (reason, message) = view.class.explain();
@@ -126,7 +132,7 @@ fn write_conditions(
             None => Verdict::no(reason, message),
         };
         set_condition(all, condition::CLASS_RESOLVED, verdict, generation, now);
-    } else if phase == ClaimPhase::Pending {
+    } else if phase == ClaimPhase::Pending || is_wrong_guess {
         remove_condition(all, condition::CLASS_RESOLVED);
     }
     let verdict = match phase {

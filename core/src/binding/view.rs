@@ -16,7 +16,7 @@ pub struct ClaimView {
     pub addresses: Vec<Arc<IPAddress>>,
     /// The addresses that the claim's status or `spec.addressName` names, and those of `addresses`.
     pub named: BTreeMap<String, Seen<IPAddress>>,
-    /// Those of `addresses` that were read in a state which the cache does not have yet.
+    /// Those of `named` that were read in a state which the cache does not have yet.
     pub ahead_of_cache: BTreeSet<String>,
     /// What its class resolves to.
     pub class: Resolution,

@@ -305,3 +305,49 @@ async fn a_time_that_another_program_has_written_hinders_nothing_and_stays_as_it
         assert_eq!(object.fields["status"]["conditions"][0], said);
     }
 }
+
+#[tokio::test]
+async fn a_core_with_a_stale_cache_gives_no_false_reason_to_a_claim_that_names_an_address() {
+    // The re-read shows the address as free, or as bound to this very claim by another core.
+    for is_bound in [false, true] {
+        let mut w = World::new().await;
+        w.class("c").await;
+        let claim = w
+            .claim_with("k", |c| {
+                c.spec.class_name = "c".to_owned();
+                c.spec.address_name = "ip-192-0-2-1".to_owned();
+            })
+            .await;
+        w.settle().await;
+        w.address("192.0.2.1", "c").await;
+        w.core.sync();
+        w.core.pass_over(Key::address("ip-192-0-2-1")).await;
+        if is_bound {
+            let holder = names_claim("k", claim.uid());
+            w.edit_address("192.0.2.1", |a| a.spec.claim_ref = holder.clone())
+                .await;
+        }
+        w.core.pass_over(claim.key()).await;
+        w.assert_pending("k", "AddressNotFound").await;
+        w.settle().await;
+        w.assert_bound("k", &["192.0.2.1"]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_claim_that_came_before_the_address_that_it_names_has_the_class_of_that_address() {
+    let mut w = World::new().await;
+    w.default_class("standard").await;
+    w.class("static").await;
+    w.claim_with("k", |c| c.spec.address_name = "ip-192-0-2-1".to_owned())
+        .await;
+    w.settle().await;
+    w.address_with("192.0.2.1", "static", |a| {
+        a.spec.claim_ref = names_claim("k", "");
+    })
+    .await;
+    w.settle_and_stay_quiet().await;
+    let claim = w.get_claim("k").await;
+    assert_eq!(claim.resolved_class(), "static");
+    assert_eq!(claim.stamp(), Some("static.example.com"));
+}

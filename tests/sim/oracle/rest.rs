@@ -338,9 +338,13 @@ impl Oracle {
         let family = Ip::from_object_name(wanted).map(|ip| ip.family());
         // Without an object, the driver of the class has to be able to make one.
         let may_be_made = |other: &IPAddressClaim| {
-            let said = other.provisioning_status().map(|said| said.reason);
-            self.class_of(other).is_ok()
-                && said.is_none_or(|said| said.is_empty() || said == reason::ADDRESS_IN_USE)
+            self.class_of(other).is_ok_and(|class| {
+                other.provisioning_status().is_none_or(|said| {
+                    said.provisioner != class.spec.provisioner
+                        || said.class != class.metadata.name
+                        || ["", reason::ADDRESS_IN_USE].contains(&said.reason.as_str())
+                })
+            })
         };
         self.claims.values().any(|other| {
             let class = &other.spec.class_name;

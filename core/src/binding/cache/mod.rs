@@ -266,18 +266,6 @@ impl Cache {
                     .is_some_and(|r| r.key() == *key && (r.uid.is_empty() || r.uid == uid))
             })
             .collect();
-        let is_ahead = |read: &&Arc<IPAddress>| {
-            let cached = self.addresses.get(&read.key());
-            cached.is_some_and(|cached| {
-                cached.metadata.resource_version < read.metadata.resource_version
-            })
-        };
-        view.ahead_of_cache = view
-            .addresses
-            .iter()
-            .filter(is_ahead)
-            .map(|a| a.metadata.name.clone())
-            .collect();
         let status = object.status.iter();
         let reported = status.flat_map(|s| s.addresses.iter().chain(&s.lost_addresses));
         let mut named: Vec<&str> = reported.map(|e| e.name.as_str()).collect();
@@ -291,8 +279,13 @@ impl Cache {
             .collect();
         named.extend(holds.iter().map(String::as_str));
         for name in named {
-            view.named
-                .insert(name.to_owned(), self.address(name, facts));
+            let seen = self.address(name, facts);
+            let revision = |a: Option<&Arc<IPAddress>>| a?.metadata.resource_version;
+            let cached = || revision(self.addresses.get(&Key::address(name)));
+            if seen.proven && cached() < revision(seen.object.as_ref()) {
+                view.ahead_of_cache.insert(name.to_owned());
+            }
+            view.named.insert(name.to_owned(), seen);
         }
         let lookup = Classes { cache: self, facts };
         view.class = resolve(&object, &lookup);
