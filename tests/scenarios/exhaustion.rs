@@ -207,3 +207,47 @@ fn half_of_a_pair_whose_other_half_was_taken_serves_a_claim_for_one() {
     }
     assert!(apart > 3, "{apart}");
 }
+
+#[test]
+fn the_last_address_of_a_range_is_kept_for_a_pair_that_has_waited_for_long() {
+    for gives_up in [false, true] {
+        let mut w = World::new();
+        w.class("c", Delete, json!({"addresses": ["10.0.0.1", "fd00::1"]}));
+        w.claim("four");
+        w.claim_with("six", |c| c.spec.family = IPv6);
+        w.settle();
+        w.claim_with("pair", dual);
+        w.settle();
+        w.advance(2 * ipledger_core::allot::PATIENCE);
+        w.claim("late");
+        w.delete_claim("four");
+        w.settle_and_stay_quiet();
+        assert_eq!(w.reason("late"), "PoolExhausted");
+        let [goes, is_served] = if gives_up {
+            ["pair", "late"]
+        } else {
+            ["six", "pair"]
+        };
+        w.delete_claim(goes);
+        w.act_at_once();
+        assert!(w.bound(is_served).contains("10.0.0.1"), "{}", w.show());
+    }
+}
+
+#[test]
+fn of_two_classes_over_one_range_the_one_with_the_older_claim_goes_first() {
+    for [old, young] in [["c", "d"], ["d", "c"]] {
+        let mut w = World::new();
+        for class in [old, young] {
+            w.class(class, Delete, json!({"addresses": ["10.0.0.1"]}));
+        }
+        for (name, class) in [("holder", young), ("old", old), ("young", young)] {
+            w.claim_with(name, |c| c.spec.class_name = class.to_owned());
+            w.settle();
+            w.advance(std::time::Duration::from_secs(1));
+        }
+        w.delete_claim("holder");
+        w.settle_and_stay_quiet();
+        assert_eq!(w.bound("old"), "10.0.0.1");
+    }
+}

@@ -134,10 +134,14 @@ impl Line {
     /// Whether a claim for both families, of this age, goes before all that ask for nothing but one address of
     /// this family, because they came much later.
     pub(super) fn has_waited(&self, family: Family, age: &Age) -> bool {
-        let missing = Missing::new(Families::from(family), false);
-        let heads = self.heads.get(&missing).into_iter().flatten();
-        let oldest = heads.map(|(_, age, _)| age).min();
+        let oldest = self.oldest(Families::from(family));
         oldest.is_some_and(|oldest| oldest.0 > age.0.plus(PATIENCE))
+    }
+
+    /// The age of the oldest claim that has nothing yet, and misses just these.
+    pub(super) fn oldest(&self, families: Families) -> Option<&Age> {
+        let heads = self.heads.get(&Missing::new(families, false))?;
+        heads.iter().map(|(_, age, _)| age).min()
     }
 
     /// The oldest claim that lacks an address of this family and would take it alone.

@@ -10,13 +10,16 @@
 //! * A claim that asks for one certain address goes before those that take any.
 //! * A claim for both families gets both at once. If it holds only one while it waits ([`Ask::takes_halves`]),
 //!   another claim may take that one, unless it came more than [`PATIENCE`] later. Of two claims with one
-//!   address each, the older one gets both.
+//!   address each, the older one gets both. Where pairs are only made whole, the last free address of a family is kept from
+//!   such late claims instead.
+//! * Of several classes over one range, the one with the oldest claim goes first.
 
 mod families;
 mod line;
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -71,6 +74,10 @@ pub trait Supply {
     /// The address is no longer kept. Returns the classes that can give it out now: none if the ledger
     /// does not show it as free.
     fn put_back(&mut self, ip: Ip) -> Vec<String>;
+    /// Whether this class has both families, and gives a claim for both either a whole pair or nothing.
+    fn makes_pairs(&self, _class: &str) -> bool {
+        false
+    }
 }
 
 /// See the [module](self).
@@ -281,7 +288,8 @@ impl Allotment {
             while let Some(ip) = self.ips.pop_first() {
                 self.serve_exact(ip, supply);
             }
-            while let Some(class) = self.classes.pop_first() {
+            let mut classes = Vec::new();
+            while let Some(class) = self.next_class(&mut classes, supply) {
                 // Who has waited for long goes before those who ask for one address, the others after them.
                 self.lend(&class, supply, |line, family, age| {
                     line.has_waited(family, age)
@@ -296,6 +304,18 @@ impl Allotment {
                 None => return std::mem::take(&mut self.changed),
             }
         }
+    }
+
+    /// The next class to serve. `queue` has those that are sorted already.
+    fn next_class(&mut self, queue: &mut Vec<String>, supply: &mut impl Supply) -> Option<String> {
+        if queue.is_empty() {
+            queue.extend(std::mem::take(&mut self.classes).into_iter().rev());
+            queue.sort_by_cached_key(|class| {
+                let first = self.claims.get(&self.next(class, supply)?)?;
+                Some(Reverse(&first.ask.age))
+            });
+        }
+        queue.pop()
     }
 
     /// What was to be taken back from a claim stays with it if nobody else can be served with it any more.
@@ -336,12 +356,19 @@ impl Allotment {
     }
 
     /// The claim that can be given all that it misses and whose turn it is.
-    fn next(&self, class: &str, supply: &impl Supply) -> Option<Key> {
+    fn next(&self, class: &str, supply: &mut impl Supply) -> Option<Key> {
         let line = self.lines.get(class)?;
         let free = |family: &Family| supply.choose(class, *family, "").is_some();
-        let is_free = Family::ALL.map(|family| free(&family));
+        let mut is_free = Family::ALL.map(|family| free(&family));
+        let has_pair = is_free == [true; 2];
+        for (family, is_free) in Family::ALL.into_iter().zip(&mut is_free) {
+            *is_free &= !is_kept_for_a_pair(line, class, family, supply);
+        }
         let free = |family: &Family| is_free[usize::from(*family == Family::V6)];
-        let whole = line.next(|missing| missing.families.each().iter().all(free));
+        let whole = line.next(|missing| match missing.families.each() {
+            [family] => free(family),
+            _ => has_pair,
+        });
         if let Some(claim) = whole {
             return Some(claim.clone());
         }
@@ -517,6 +544,10 @@ impl Allotment {
                     if let Some(line) = self.lines.get_mut(&claim.ask.class) {
                         claim.turn = line.turn(&key.namespace).unwrap_or(self.turn);
                         line.leave(&place(key, &claim, missing));
+                        if missing.families == Families::Both && !claim.ask.takes_halves {
+                            // An address may have been kept for it.
+                            self.classes.insert(claim.ask.class.clone());
+                        }
                         if line.is_empty() {
                             self.lines.remove(&claim.ask.class);
                         }
@@ -526,6 +557,20 @@ impl Allotment {
         }
         Some(claim)
     }
+}
+
+/// Whether one address of this family is left, and a claim for both has waited long enough for it.
+fn is_kept_for_a_pair(line: &Line, class: &str, family: Family, supply: &mut impl Supply) -> bool {
+    let pair = line.oldest(Families::Both);
+    if !pair.is_some_and(|age| supply.makes_pairs(class) && line.has_waited(family, age)) {
+        return false;
+    }
+    supply.choose(class, family, "").is_some_and(|ip| {
+        supply.keep(class, ip);
+        let is_last = supply.choose(class, family, "").is_none();
+        supply.put_back(ip);
+        is_last
+    })
 }
 
 fn place(key: &Key, claim: &Claim, missing: Missing) -> Place {

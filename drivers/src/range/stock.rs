@@ -187,6 +187,11 @@ impl Supply for Stock {
         self.holdings.keep(ip);
     }
 
+    fn makes_pairs(&self, class: &str) -> bool {
+        let has_both = |p: &Parameters| Family::ALL.iter().all(|f| p.usable.size(*f) > 0);
+        self.parameters(class).is_some_and(has_both)
+    }
+
     fn put_back(&mut self, ip: Ip) -> Vec<String> {
         if self.holdings.put_back(ip) {
             self.classes_with(ip).collect()

@@ -411,7 +411,7 @@ impl Oracle {
         if told != expected {
             out.push(format!("{key} says {told}; true is {expected}"));
         }
-        if outside.alive.contains(driver) {
+        if outside.alive.contains(driver) && !self.yields_to_a_pair(claim, class, missing) {
             if missing.iter().all(|f| (outside.could_provide)(name, *f)) {
                 out.push(format!(
                     "{key} waits although {driver} has addresses: {told}"

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use ipledger_core::allot::PATIENCE;
 use ipledger_core::api::{
-    AddressPhase, ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, IPAddressClass,
-    ReclaimPolicy, find_condition, names,
+    AddressPhase, ClaimFamily, ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim,
+    IPAddressClass, ReclaimPolicy, find_condition, names,
 };
-use ipledger_core::net::Ip;
+use ipledger_core::net::{Family, Ip};
 use ipledger_drivers::range;
 use names::condition;
 
@@ -74,6 +75,29 @@ impl Oracle {
                 ));
             }
         }
+    }
+
+    /// Whether the claim misses the last free address of a range, and a much older claim waits for a pair.
+    pub(super) fn yields_to_a_pair(
+        &self,
+        claim: &IPAddressClaim,
+        class: &IPAddressClass,
+        missing: &[Family],
+    ) -> bool {
+        let usable = Pool::of(class).unwrap_or_default().usable;
+        let free = usable
+            .iter()
+            .filter(|ip| [ip.family()] == missing && !self.is_taken(**ip));
+        let created =
+            |claim: &IPAddressClaim| claim.metadata.creation_timestamp.unwrap_or_default();
+        class.spec.provisioner == range::NAME
+            && free.count() == 1
+            && self.claims.values().any(|pair| {
+                pair.spec.family == ClaimFamily::Dual
+                    && pair.phase() == Some(ClaimPhase::Pending)
+                    && pair.resolved_class() == class.metadata.name
+                    && created(claim) > created(pair).plus(PATIENCE)
+            })
     }
 
     /// Whether the next claim of this class may have the object of this IP.
