@@ -10,6 +10,12 @@ pub(super) const POOL: &str = "ipledger";
 /// By which a Service asked MetalLB for a pool in earlier times. It is still read.
 const OLD_POOL_KEY: &str = "metallb.universe.tf/address-pool";
 
+/// Older names of pins, which MetalLB and Cilium still read.
+const OLD_KEYS: [&str; 2] = [
+    "metallb.universe.tf/loadBalancerIPs",
+    "io.cilium/lb-ipam-ips",
+];
+
 /// The class parameter that chooses the load balancer.
 pub(crate) const PARAMETER: &str = "pin";
 
@@ -138,6 +144,22 @@ impl Pin {
         let ips = ips.iter().take(self.most).map(Ip::to_string);
         let value = ips.collect::<Vec<_>>().join(",");
         Some(Annotation::new(self.key?, value)).filter(|a| !a.value.is_empty())
+    }
+}
+
+/// Removes every pin of an address that the Service is to let go of, beside the one that the driver has on record. Its owner can
+/// remove that record, and an imported Service may have the pin under an older name.
+pub(super) fn unpin(service: &mut Service, ip: Ip) {
+    let recorded = Annotation::written_to(service).map(|written| written.key);
+    let keys = Pin::ALL.iter().filter_map(|pin| pin.key).chain(OLD_KEYS);
+    for key in keys.filter(|key| recorded.as_deref() != Some(key)) {
+        let pinned = service.metadata.annotation(key).unwrap_or_default();
+        if pinned
+            .split(',')
+            .any(|text| Ip::parse(text.trim()) == Ok(ip))
+        {
+            service.metadata.annotations.remove(key);
+        }
     }
 }
 

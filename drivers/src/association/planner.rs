@@ -16,7 +16,7 @@ use ipledger_core::runtime::{
 use ipledger_core::store::Revision;
 
 use super::intruders::{Intruders, is_odd, is_unfinished};
-use super::pins::{Annotation, POOL, Pin};
+use super::pins::{Annotation, POOL, Pin, unpin};
 use super::silence::{Silence, Step};
 use super::view::{Link, SERVICE, View, asked, remembered};
 use super::wanted::{Refusal, Wanted, asks, is_of, wanted};
@@ -201,6 +201,9 @@ impl Association {
             pinned = self.keep_off(service, announced.map(|a| &***a), wanted, facts)?;
         }
         let mut next = annotated(service, pinned.as_ref());
+        for ip in leaving.iter().filter_map(|address| address.ip()) {
+            unpin(&mut next, ip);
+        }
         if leaving.is_empty() {
             next.metadata.annotations.remove(FENCE);
         }

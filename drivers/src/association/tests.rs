@@ -452,3 +452,22 @@ fn a_service_that_has_an_address_of_a_class_without_a_claim_is_reported_for_impo
         assert_eq!((writes, told.join(" ")), (vec![], reasons.to_owned()));
     }
 }
+
+#[test]
+fn a_service_does_not_keep_its_pin_by_removing_the_record_of_the_driver() {
+    let mut driver = driver(ClaimFamily::IPv4, &["10.0.0.1"]);
+    let mut address = held("10.0.0.1", "one");
+    let mut service = served(&mut address);
+    let annotations = &mut service.metadata.annotations;
+    let pins = [
+        "metallb.io/loadBalancerIPs",
+        "metallb.universe.tf/loadBalancerIPs",
+    ];
+    *annotations = pins
+        .map(|key| (key.to_owned(), "10.0.0.1".to_owned()))
+        .into();
+    show(&mut driver, address);
+    show(&mut driver, service);
+    let web = written(&pass(&mut driver, "web", 0).0).unwrap();
+    assert_eq!(pins.map(|key| web.metadata.annotation(key)), [None; 2]);
+}

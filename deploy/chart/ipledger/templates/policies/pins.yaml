@@ -41,6 +41,11 @@ spec:
         (variables.asksForIP ? 'spec.loadBalancerIP' : 'the annotation ' + variables.pins[0]) +
         ' takes an address past the ledger; write an IPAddressClaim, and its name into the annotation local.sdn.cozystack.io/ip-address-claim'
       reason: Forbidden
+    - expression: >-
+        object.spec.?externalIPs.orValue([]).all(a, oldObject != null && a in oldObject.spec.?externalIPs.orValue([])) ||
+        authorizer.group('local.sdn.cozystack.io').resource('ipaddresses').check('administer').allowed()
+      message: spec.externalIPs takes an address past the ledger; write an IPAddressClaim, and a Service of type LoadBalancer
+      reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
