@@ -27,6 +27,8 @@ const MIGRATING: &str = "ipam.local.sdn.cozystack.io/migrating";
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often every node is looked at although nothing has changed.
 const SCAN: Duration = Duration::from_secs(300);
+/// A host that hands over no list for so long has lost its timer.
+const SILENCE: Duration = Duration::from_secs(2 * 3_600);
 /// After some at once, records are cleaned at this pace: whoever assigns addresses meanwhile needs the store, too.
 const AT_ONCE: u32 = 20;
 const PACE: Duration = Duration::from_millis(100);
@@ -71,10 +73,23 @@ impl State {
             let (mut nodes, ips) = self.workloads.observe(change);
             // It may run elsewhere, or its node may be gone.
             nodes.extend(ips.iter().filter_map(|ip| space.holder_of(*ip).cloned()));
-            let nodes = nodes.iter().filter(|node| self.holders.contains_key(*node));
-            keys.extend(nodes.map(|node| Key::cluster(Kind::IPHolder, node)));
+            nodes.retain(|node| self.holders.contains_key(node));
+            for node in nodes {
+                self.acquit(&node);
+                keys.push(Key::cluster(Kind::IPHolder, node));
+            }
         }
         keys
+    }
+
+    /// Ends the grace of those who live again. The next pass may come too late to see them: a collector that was behind
+    /// observes many changes at once.
+    fn acquit(&mut self, node: &str) {
+        if let (Some(patience), Some(holder)) =
+            (self.patience.get_mut(node), self.holders.get(node))
+        {
+            patience.acquit(judge::living(holder, self.nodes.get(node), &self.workloads));
+        }
     }
 
     fn observe_records(&mut self, change: &Change, space: &Space, now: Duration) -> Vec<Key> {
@@ -146,13 +161,13 @@ impl State {
             .collect()
     }
 
-    fn look(&mut self, holder: &IPHolder, now: Duration) -> Due {
+    fn look(&mut self, holder: &IPHolder, taken: usize, now: Duration) -> Due {
         let name = &holder.metadata.name;
         if !self.holders.contains_key(name) {
             return Due::default();
         }
         let mut patience = self.patience.remove(name).unwrap_or_default();
-        let due = patience.look(holder, &self.around(name, now));
+        let due = patience.look(holder, taken, &self.around(name, now));
         self.patience.insert(name.clone(), patience);
         due
     }
@@ -230,17 +245,17 @@ impl Collector {
         let all = holder.spec.allocations.iter();
         all.filter_map(|(handle, allocation)| {
             let why = judge::why_kept(holder, state.nodes.get(node), allocation, &state.workloads)?;
-            Some((handle.clone(), why.to_owned()))
+            Some((handle.clone(), why))
         })
         .collect()
     }
 
     /// The nodes with addresses of which nobody tells what lives there. An address comes back only with such a node.
     pub fn silent(&self) -> Vec<String> {
-        let state = self.state();
+        let (state, now) = (self.state(), self.clock.monotonic());
         let is_silent = |(name, holder): &(&String, &Arc<IPHolder>)| {
             let node = state.nodes.get(*name);
-            let lists = node.is_none_or(|node| node.live.is_some());
+            let lists = node.is_none_or(|node| node.live.is_some() && now < node.listed + SILENCE);
             !lists && !holder.spec.allocations.is_empty() && !state.workloads.tells_of(name)
         };
         let silent = state.holders.iter().filter(is_silent);
@@ -308,7 +323,8 @@ impl Collector {
 
     /// What is due for a record.
     fn look(&self, holder: &IPHolder) -> Due {
-        let mut due = self.state().look(holder, self.clock.monotonic());
+        let taken = self.blocks.space().of_holder(&holder.metadata.name).count();
+        let mut due = self.state().look(holder, taken, self.clock.monotonic());
         let space = self.blocks.space();
         let mut unwanted = space.unwanted(&holder.metadata.name);
         let is_idle = |cidr| {

@@ -96,12 +96,18 @@ pub(super) fn why_kept(
     node: Option<&Node>,
     allocation: &Allocation,
     workloads: &Workloads,
-) -> Option<&'static str> {
-    match judge(holder, node, allocation, workloads) {
-        Verdict::Lives(why) | Verdict::Held(why) => Some(why),
-        Verdict::Tunnel => Some("a tunnel goes last, when its node is deleted"),
-        Verdict::Leak(_) => None,
-    }
+) -> Option<String> {
+    let why = match judge(holder, node, allocation, workloads) {
+        Verdict::Lives(why) | Verdict::Held(why) => why,
+        Verdict::Tunnel => "a tunnel goes last, when its node is deleted",
+        Verdict::Leak(_) => return None,
+    };
+    Some(
+        match allocation.ips.iter().find_map(|ip| workloads.showing(*ip)) {
+            Some(witness) => format!("{why} ({witness})"),
+            None => why.to_owned(),
+        },
+    )
 }
 
 fn judge(
@@ -113,7 +119,7 @@ fn judge(
     let name = &holder.metadata.name;
     let says = |name| allocation.attributes.get(name).map(String::as_str);
     let listed = node.and_then(|node| node.live.as_ref());
-    let lives = |ip: &Ip| workloads.shows(*ip);
+    let lives = |ip: &Ip| workloads.showing(*ip).is_some();
     let rule = match (says("type"), says("vm"), says("pod"), says("namespace")) {
         (Some("tunnel"), ..) => return Verdict::Tunnel,
         // Whatever shows the address has it, under whichever name and on whichever node.

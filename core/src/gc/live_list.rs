@@ -22,6 +22,10 @@ pub struct LiveList {
     pub(super) ips: BTreeSet<Ip>,
     /// When it was handed over.
     at: Timestamp,
+    /// When it was made, if that was before the list before it was handed over. Only then are the clocks of host and server
+    /// compared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    made: Option<Timestamp>,
 }
 
 impl LiveList {
@@ -34,13 +38,24 @@ impl LiveList {
     }
 
     /// Hands a list over: it replaces the one before. `holder` is the record of the node as it is now, if there is one.
-    pub fn hand_over(node: &mut Node, holder: Option<&IPHolder>, ips: BTreeSet<Ip>, at: Timestamp) {
+    /// `made` is when the list was written and `at` is now, both by the clock of the host.
+    pub fn hand_over(
+        node: &mut Node,
+        holder: Option<&IPHolder>,
+        ips: BTreeSet<Ip>,
+        made: Timestamp,
+        at: Timestamp,
+    ) {
         let record = holder
             .map(|holder| holder.uid().to_owned())
             .unwrap_or_default();
         let before = LiveList::of(node).filter(|before| before.record == record);
         let list = LiveList {
             newest: holder.map_or(0, |holder| holder.spec.sequence),
+            made: before
+                .as_ref()
+                .is_some_and(|before| made < before.at)
+                .then_some(made),
             counts_for: before.map_or(0, |before| before.newest),
             record,
             ips,
@@ -56,6 +71,8 @@ impl LiveList {
 
     /// Whether the list would name this allocation if it lived.
     pub(super) fn covers(&self, holder: &IPHolder, allocation: &Allocation) -> bool {
-        holder.uid() == self.record && allocation.sequence <= self.counts_for
+        holder.uid() == self.record
+            && allocation.sequence <= self.counts_for
+            && self.made.is_none_or(|made| allocation.since <= made)
     }
 }

@@ -36,8 +36,8 @@ pub(super) struct Patience {
     cooling: BTreeMap<(Ip, Timestamp), Duration>,
     /// Addresses that are lent to a node that does not know of it.
     loans: BTreeMap<String, Duration>,
-    /// Since when there are blocks that are given up and not deleted.
-    leaving: Option<Duration>,
+    /// Since when there are blocks that are half taken, or half given up.
+    unfinished: Option<Duration>,
 }
 
 /// What is known around a record.
@@ -83,8 +83,16 @@ impl Due {
 }
 
 impl Patience {
-    /// Looks at a record, and says what is due.
-    pub(super) fn look(&mut self, holder: &IPHolder, around: &Around<'_>) -> Due {
+    /// Forgets since when these handles were leaks.
+    pub(super) fn acquit<'a>(&mut self, living: impl Iterator<Item = &'a String>) {
+        if !self.leaks.is_empty() {
+            let living: BTreeSet<&String> = living.collect();
+            self.leaks.retain(|(handle, _), _| !living.contains(handle));
+        }
+    }
+
+    /// Looks at the record of a node that has `taken` blocks, and says what is due.
+    pub(super) fn look(&mut self, holder: &IPHolder, taken: usize, around: &Around<'_>) -> Due {
         let mut due = Due::default();
         let releases = self.look_at_leaks(holder, around, &mut due);
         let blocks = self.look_at_blocks(holder, around, &mut due);
@@ -92,7 +100,7 @@ impl Patience {
         let is_left = holder.spec.allocations.len() > releases.len();
         let blocks = (around.node.is_some() || is_left).then_some(blocks);
         let loans = self.look_at_loans(holder, around, &mut due);
-        let is_cut_off = self.is_cut_off(holder, around, &mut due);
+        let is_cut_off = self.is_cut_off(holder, taken, around, &mut due);
         let keeps_blocks = blocks.as_ref().is_some_and(BTreeSet::is_empty);
         let is_nothing = releases.is_empty() && rested.is_empty() && keeps_blocks;
         let tidy = Tidy {
@@ -185,13 +193,20 @@ impl Patience {
         old
     }
 
-    /// Whether blocks are given up and nobody deletes them. Whoever serves the record next does.
-    fn is_cut_off(&mut self, holder: &IPHolder, around: &Around<'_>, due: &mut Due) -> bool {
-        self.leaving = match holder.spec.leaving.is_empty() {
+    /// Whether blocks were taken and never listed, or given up and never deleted. Whoever tidies the record finishes that.
+    fn is_cut_off(
+        &mut self,
+        holder: &IPHolder,
+        taken: usize,
+        around: &Around<'_>,
+        due: &mut Due,
+    ) -> bool {
+        let listed = holder.spec.blocks.iter().filter(|b| b.lender.is_none());
+        self.unfinished = match holder.spec.leaving.is_empty() && taken <= listed.count() {
             true => None,
-            false => self.leaving.or(Some(around.now)),
+            false => self.unfinished.or(Some(around.now)),
         };
-        let since = self.leaving;
+        let since = self.unfinished;
         since.is_some_and(|since| due.has_lasted(since, OLD_LOAN, around.now))
     }
 

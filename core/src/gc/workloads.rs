@@ -174,13 +174,10 @@ impl Workloads {
         self.all.get(&Key::pod(namespace, name))
     }
 
-    /// Whether a workload shows the address.
-    pub(super) fn shows(&self, ip: Ip) -> bool {
-        let first = (ip, first());
-        self.shown
-            .range(first..)
-            .next()
-            .is_some_and(|(other, _)| *other == ip)
+    /// The first workload that shows the address.
+    pub(super) fn showing(&self, ip: Ip) -> Option<&Key> {
+        let (other, workload) = self.shown.range((ip, first())..).next()?;
+        (*other == ip).then_some(workload)
     }
 
     /// Whether a virtual machine runs somewhere.

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use ipledger_core::api::{
     CONFIG_HASH, IPAMConfigSpec, IPBlock, IPHolderSpec, Key, Kind, Node, Pod, PodIp, PodSpec,
-    VM_NAME, VirtualMachineInstance, VmInterface,
+    Timestamp, VM_NAME, VirtualMachineInstance, VmInterface,
 };
 use ipledger_core::blocks::{Assign, Request};
 use ipledger_core::gc::{Collector, LiveList, Rule};
@@ -449,10 +449,14 @@ async fn list(w: &World, ips: &[&str]) {
 }
 
 async fn list_on(w: &World, name: &str, ips: &[&str]) {
+    list_made_at(w, name, ips, w.clock.now()).await;
+}
+
+async fn list_made_at(w: &World, name: &str, ips: &[&str], made: Timestamp) {
     let holder = w.holder(name).await;
     let ips: BTreeSet<Ip> = ips.iter().map(|ip| Ip::parse(ip).unwrap()).collect();
     let hand_over = |node: &mut Node| {
-        LiveList::hand_over(node, holder.as_ref(), ips.clone(), w.clock.now());
+        LiveList::hand_over(node, holder.as_ref(), ips.clone(), made, w.clock.now());
         true
     };
     w.store
@@ -698,6 +702,57 @@ async fn a_list_takes_nothing_that_another_host_lists_or_that_it_cannot_know_of(
             assert_eq!(gc.held().await, held);
         }
         assert!(gc.collector.kept("n1")["default/misspelt"].contains("no valid name"));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_old_list_that_is_handed_over_again_takes_nothing_that_was_assigned_after_it() {
+    with(POOLS, async |w| {
+        let gc = Gc::of(w).await;
+        let made = w.clock.now();
+        w.clock.advance(2);
+        w.one("n1", "later").await;
+        for _ in 0..4 {
+            list_made_at(w, "n1", &["192.0.2.9"], made).await;
+            gc.scan_after(GRACE).await;
+        }
+        assert_eq!(gc.held().await, 1);
+        assert!(gc.collector.silent().is_empty());
+        w.clock.advance(10 * GRACE);
+        assert_eq!(gc.collector.silent(), ["n1"], "its timer has stopped");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_workload_that_lived_between_two_passes_has_its_whole_grace() {
+    with(POOLS, async |w| {
+        let gc = Gc::of(w).await;
+        gc.run("other", "n1", &[]).await;
+        let ip = gc.assign("n1", "web").await;
+        gc.scan().await;
+        gc.run("web", "n1", &[&ip]).await;
+        w.clock.advance(GRACE);
+        gc.delete(&Key::pod("default", "web")).await;
+        gc.scan_after(GRACE - 1).await;
+        assert_eq!(gc.held().await, 1);
+        gc.scan_after(1).await;
+        assert_eq!(gc.held().await, 0);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_block_that_was_taken_and_never_listed_goes_although_its_node_lives() {
+    with(POOLS, async |w| {
+        let gc = Gc::of(w).await;
+        w.one("n1", "a").await;
+        w.release("n1", "a").await;
+        w.edit::<IPHolderSpec>("n1", |record| record.blocks.clear())
+            .await;
+        gc.scan_after(60).await;
+        assert_eq!(w.names(Kind::IPBlock).await, [""; 0]);
     })
     .await;
 }

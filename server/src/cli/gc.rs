@@ -1,6 +1,7 @@
 //! `ipledger gc`: addresses of blocks that nobody has any more.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
@@ -85,14 +86,16 @@ async fn hand_over(
 ) -> Result<(), CliError> {
     let text = std::fs::read_to_string(file)
         .map_err(|e| CliError::Usage(format!("{}: {e}", file.display())))?;
-    if let Some(age) = age(file).filter(|age| *age > OLDEST_LIST) {
+    let written = written(file);
+    let age = written.and_then(|time| time.elapsed().ok());
+    if let Some(age) = age.filter(|age| *age > OLDEST_LIST) {
         let (file, age) = (file.display(), seconds(age.as_secs()));
         return Err(CliError::Usage(format!(
             "{file} was written {age} ago, and lacks what has started since; write it anew before each call"
         )));
     }
     let ips = addresses(&text);
-    if ips.is_empty() {
+    if ips.is_empty() && !text.contains("127.0.0.1") {
         // A host always has one. Releasing all because a command has failed would be wrong.
         let message = format!(
             "{} names no address; has the command that wrote it failed?",
@@ -110,7 +113,8 @@ async fn hand_over(
             return Err(CliError::Missing(message));
         };
         let now = Timestamp::from(SystemTime::now());
-        LiveList::hand_over(&mut found, holder.as_ref(), ips.clone(), now);
+        let made = written.map_or(now, Timestamp::from);
+        LiveList::hand_over(&mut found, holder.as_ref(), ips.clone(), made, now);
         match client.replace_as(&found).await {
             Ok(_) => return terminal.line(&format!("{count} addresses live on {node}")),
             Err(e) if e.code() == 409 => {}
@@ -121,10 +125,10 @@ async fn hand_over(
     Err(CliError::Taken(message))
 }
 
-/// How long ago a regular file was written.
-fn age(file: &Path) -> Option<Duration> {
+/// When a regular file was written.
+fn written(file: &Path) -> Option<SystemTime> {
     let metadata = file.metadata().ok().filter(|metadata| metadata.is_file())?;
-    metadata.modified().ok()?.elapsed().ok()
+    metadata.modified().ok()
 }
 
 /// Every address in a text, whatever stands around them. Where it is not clear where one ends, all that could be meant count:
@@ -135,27 +139,45 @@ fn addresses(text: &str) -> BTreeSet<Ip> {
     // Some write `fd00\:\:7`.
     for piece in text.replace('\\', "").split_inclusive(|c| !is_part(c)) {
         let word = piece.trim_end_matches(|c| !is_part(c));
-        // In `eth0:fd00::7`, the 0 belongs to the name.
+        // In `eth0:fd00::7` and `db:fd00::7`, the first part is a name.
         let is_in_a_name = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
-        if before.is_some_and(is_in_a_name) {
-            let behind = word.split_once(':').map(|(_, behind)| behind);
-            found.extend(behind.and_then(|ip| Ip::parse(ip).ok()));
-        }
+        let behind = word.split_once(':').map(|(_, behind)| behind);
+        let behind = behind.filter(|rest| before.is_some_and(is_in_a_name) || begins_ipv6(rest));
         before = piece.chars().next_back();
-        // A sentence may end here, or a port follow.
-        let with_port = word.rsplit_once(':').filter(|(ip, _)| !ip.contains(':'));
-        let plain = [
-            word,
-            word.trim_end_matches('.'),
-            word.trim_start_matches(':'),
-        ];
-        let mut plain = plain.into_iter().chain(with_port.map(|(ip, _)| ip));
-        match plain.find_map(|word| Ip::parse(word).ok()) {
-            Some(ip) => drop(found.insert(ip)),
-            None => found.extend(within(word)),
+        for word in behind.into_iter().chain([word]) {
+            // A port or the name of an interface may follow, unless a prefix length does.
+            let ahead = word.rsplit_once(':').filter(|_| before != Some('/'));
+            let ahead = ahead.and_then(|(ip, _)| parse(ip));
+            // A sentence may end here.
+            let plain = [
+                word,
+                word.trim_end_matches('.'),
+                word.trim_start_matches(':'),
+            ];
+            match plain
+                .into_iter()
+                .find_map(parse)
+                .or(ahead.filter(IpAddr::is_ipv4))
+            {
+                Some(ip) => found.extend(ahead.into_iter().chain([ip]).filter_map(assignable)),
+                None => found.extend(within(word)),
+            }
         }
     }
     found
+}
+
+fn parse(word: &str) -> Option<IpAddr> {
+    word.parse().ok()
+}
+
+fn assignable(ip: IpAddr) -> Option<Ip> {
+    Ip::parse(&ip.to_canonical().to_string()).ok()
+}
+
+/// Whether a text begins as global and unique local IPv6 addresses do.
+fn begins_ipv6(text: &str) -> bool {
+    text.find(':') == Some(4) && text.starts_with(['2', '3', 'f', 'F'])
 }
 
 /// Everything in a word that can be read as an address.
@@ -183,6 +205,7 @@ mod tests {
         let table = "web  10.0.0.1/24,10.0.0.2  Up 12:30:01\n";
         assert_eq!(addresses(table).len(), 2);
         assert!(addresses("no such container, exit code 125").is_empty());
+        assert!(addresses("inet 127.0.0.1/8").is_empty());
         for (text, ip) in [
             ("inet addr:10.244.1.0  Bcast:10.244.1.255", "10.244.1.0"),
             ("inet6 addr: fd00::7/64 Scope:Global", "fd00::7"),
@@ -191,6 +214,10 @@ mod tests {
             ("IP6.ADDRESS[1]:fd00\\:\\:7/64", "fd00::7"),
             ("It is 10.244.1.9.", "10.244.1.9"),
             ("eth0:fd00::7", "fd00::7"),
+            ("fd00::3081:80", "fd00::3081"),
+            ("fd00::3098:eth0", "fd00::3098"),
+            ("db:fd00::3090:8080", "fd00::3090"),
+            ("::ffff:10.244.1.9", "10.244.1.9"),
             ("br-a:fd00::7 ens3:fd00::8", "fd00::8"),
             ("br-a:fd00::7 ens3:fd00::8", "fd00::7"),
             ("172.17.0.2172.18.0.3", "172.17.0.2"),
