@@ -1,8 +1,11 @@
 //! `release`: what is given back, and who may have it then.
 
+use std::process::{Command, Stdio};
+
+use ipledger_core::api::names::CLAIM_PROTECTION;
 use serde_json::json;
 
-use ipledger_tests::program::{class, wait_for};
+use ipledger_tests::program::{api, binary, class, wait_for};
 
 use crate::commands::Ledger;
 
@@ -136,4 +139,75 @@ fn a_rest_that_was_set_too_long_is_ended_by_a_release() {
     let said = ledger.prints("release 10.0.0.1");
     assert_eq!(said, "10.0.0.1 is free, and rests no longer\n");
     assert_eq!(ledger.prints("claim b --class rests --wait"), "10.0.0.1\n");
+}
+
+#[test]
+fn recording_an_address_that_rests_never_gives_it_to_a_claim_that_waits() {
+    let ledger = Ledger::new();
+    let mut rests = class("rests", &["10.0.0.1"], "Retain");
+    rests["spec"]["parameters"]["reuseAfter"] = json!("1h");
+    ledger.create("ipaddressclasses", &rests);
+    ledger.prints("claim a --class rests --wait");
+    ledger.run("claim waits --class rests");
+    let released = ledger.prints("release a");
+    let is_resting = || ledger.who("10.0.0.1").contains("rests until");
+    wait_for("the address to rest", is_resting);
+    let said = ledger.run("reserve 10.0.0.1 --note printer");
+    assert!(said.err.contains("`exclude`") && is_resting(), "{said:?}");
+    assert!(released.contains("rests for 1h"), "{released}");
+    ledger.prints("release waits");
+    ledger.prints("reserve 10.0.0.1 --note printer");
+}
+
+#[test]
+fn a_slow_release_leaves_alone_who_has_the_address_by_then() {
+    let ledger = Ledger::new();
+    ledger.prints("claim a --class kept --wait");
+    let path = api("namespaces/default/ipaddressclaims/a");
+    let claim = || ledger.server.ask("GET", &path, None).unwrap().1;
+    let finalize = |finalizers: &[&str]| {
+        wait_for("the claim to be written", || {
+            let mut claim = claim();
+            claim["metadata"]["finalizers"] = json!(finalizers);
+            ledger.server.ask("PUT", &path, Some(&claim)).unwrap().0 == 200
+        });
+    };
+    finalize(&[CLAIM_PROTECTION, "example.org/slow"]);
+    let url = format!("http://{}", ledger.server.address());
+    let mut release = Command::new(binary())
+        .args(["--server", &url, "release", "a"])
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    let signal = |name: &str| {
+        let kill = format!("kill -{name} {}", release.id());
+        Command::new("sh").args(["-c", &kill]).status().unwrap()
+    };
+    wait_for("the deletion", || {
+        claim()["metadata"]["deletionTimestamp"].is_string()
+    });
+    signal("STOP");
+    finalize(&[CLAIM_PROTECTION]);
+    wait_for("the printer to be recorded", || {
+        ledger.run("reserve 198.51.100.0 --note printer").code == Some(0)
+    });
+    signal("CONT");
+    assert!(release.wait().unwrap().success());
+    assert!(ledger.who("198.51.100.0").contains("in use by printer"));
+}
+
+#[test]
+fn a_claim_that_is_released_and_created_again_takes_no_address_from_its_service() {
+    let ledger = Ledger::new();
+    ledger.prints("claim web --class kept --wait");
+    let service = json!({"metadata": {"name": "web",
+        "annotations": {"local.sdn.cozystack.io/ip-address-claim": "web"}}});
+    let services = "/api/v1/namespaces/default/services";
+    ledger.server.ask("POST", services, Some(&service)).unwrap();
+    let is_served = || ledger.who("198.51.100.0").contains("Service default/web");
+    wait_for("the Service to have it", is_served);
+    ledger.prints("release web");
+    ledger.prints("claim web --class kept --wait");
+    ledger.server.wait_until_at_rest().unwrap();
+    assert!(is_served());
 }

@@ -310,7 +310,15 @@ fn obstacle(
         } else {
             "held by"
         };
-        return Some((reason::ADDRESS_IN_USE, format!("{shown} is {how} {by}")));
+        let mut message = format!("{shown} is {how} {by}");
+        // The object of a driver goes with its release, and the claim would then ask the default class.
+        if class.is_empty() && address.spec.source.is_some() {
+            message += &format!(
+                "; to be next, set spec.className to {}",
+                address.spec.class_name
+            );
+        }
+        return Some((reason::ADDRESS_IN_USE, message));
     }
     if !address.spec.in_use_by.is_empty() {
         return Some((

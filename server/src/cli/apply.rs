@@ -73,7 +73,7 @@ pub(super) async fn run(
     }
 }
 
-/// Applies documents in order and warns of classes that their drivers will refuse. When the server
+/// Applies documents in order, claims and Services last, and warns of classes that their drivers will refuse. When the server
 /// cannot be reached or refuses the caller, what was not begun yet is reported as not tried.
 ///
 /// # Errors
@@ -87,9 +87,12 @@ pub(crate) async fn apply_all(
 ) -> Result<(), CliError> {
     let mut first = Exit::Ok;
     let hopeless = AtomicBool::new(false);
+    // A claim that came first could get an address that a later document records as taken.
+    let mut documents: Vec<&Document> = documents.iter().collect();
+    documents.sort_by_key(|d| matches!(d.object.kind, Kind::IPAddressClaim | Kind::Service));
     // Objects of one kind do not lean on each other; those of another may.
     for run in documents.chunk_by(|a, b| a.object.kind == b.object.kind) {
-        let mut results = stream::iter(run)
+        let mut results = stream::iter(run.iter().copied())
             .map(|document| {
                 let hopeless = &hopeless;
                 async move {

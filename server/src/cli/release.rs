@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 
 use ipledger_core::api::{
-    AddressPhase, IPAddress, IPAddressClass, IPAddressSpec, Key, ObjectMeta, ReclaimPolicy,
-    Timestamp, names,
+    AddressPhase, ClaimRef, IPAddress, IPAddressClass, IPAddressSpec, Key, ObjectMeta,
+    ReclaimPolicy, Timestamp, names,
 };
 use ipledger_core::net::Ip;
 use ipledger_core::store::Preconditions;
@@ -16,7 +16,7 @@ use super::apply::RACES;
 use super::client::{Client, Deleted};
 use super::delete::{gone, waiting_for};
 use super::exit::{CliError, Failures, about};
-use super::holder::{Holder, let_go, standing, way_out};
+use super::holder::{Holder, let_go, standing, way_out, word};
 use super::output::{Terminal, plain_name};
 use super::ranges::{self, Listed};
 use super::target::Meant;
@@ -95,8 +95,7 @@ impl Release<'_> {
                 )));
             }
         };
-        self.address(&ip.object_name(), Asked::Address, terminal)
-            .await
+        self.address(&ip.object_name(), None, terminal).await
     }
 
     /// Deletes a claim and frees what it leaves behind.
@@ -118,7 +117,7 @@ impl Release<'_> {
             return Err(no_claim(self.client, key).await);
         }
         for (_, name) in &left {
-            if let Err(error) = self.address(name, Asked::Claim, terminal).await {
+            if let Err(error) = self.address(name, Some(key), terminal).await {
                 failures.add(error, terminal);
             }
         }
@@ -150,14 +149,15 @@ impl Release<'_> {
         }
     }
 
-    /// Frees an address.
+    /// Frees an address; with a claim, only if it is still the one that this claim has left.
     async fn address(
         &self,
         name: &str,
-        asked: Asked,
+        claim: Option<&Key>,
         terminal: &mut Terminal,
     ) -> Result<(), CliError> {
         let key = Key::address(name);
+        let asked = claim.map_or(Asked::Address, |_| Asked::Claim);
         let mut races = 0;
         let text = loop {
             let address = match self.client.find_as::<IPAddressSpec>(&key).await {
@@ -173,6 +173,10 @@ impl Release<'_> {
             let class = Key::class(&address.spec.class_name);
             let class = self.client.find_as(&class).await?;
             let now = Timestamp::from(SystemTime::now());
+            let named = address.spec.claim_ref.as_ref().map(ClaimRef::key);
+            if claim.is_some() && claim != named.as_ref() {
+                break format!("was given back, and {}", standing(&address, &holder, now));
+            }
             let step = plan(&address, &holder, asked, class.as_ref(), now);
             let deletes = matches!(step, Step::Delete(_)) || address.metadata.is_deleting();
             let (written, text) = match step {
@@ -217,10 +221,7 @@ impl Release<'_> {
                 // Somebody changed it meanwhile: what it is now decides.
                 Err(e) if matches!(e.code(), 404 | 409) && races < RACES => races += 1,
                 Err(e) if e.code() == 403 && asked == Asked::Claim => {
-                    let ip = &address.spec.address;
-                    break format!(
-                        "is given back; `ipledger release {ip}` by an admin makes it free for others"
-                    );
+                    break left_to_an_admin(&address);
                 }
                 Err(e) => return Err(about(&key, e)),
             }
@@ -239,7 +240,7 @@ impl Release<'_> {
         match listed.and_then(|listed| listed.usable.into_iter().next()) {
             Some(class) => Ok(format!("is free already, in class {}", class.metadata.name)),
             None => Err(CliError::Missing(format!(
-                "{} is not in the ledger, so there is nothing to release",
+                "{} is in no class, so there is nothing to release; an address of a pool is given back with `ipledger ipam release --ip`",
                 plain_name(key)
             ))),
         }
@@ -310,6 +311,17 @@ fn plan(
                 Step::Write(Box::new(next), text)
             };
         }
+        // The claimRef keeps the address on its Service when the claim is created again (rule kept-under-a-workload).
+        Holder::Gone if address.is_associated() => {
+            return match address.metadata.has_finalizer(range::FINALIZER) {
+                true => Step::Delete(freed(address, class)),
+                false => Step::Done(format!(
+                    "{}; run `ipledger release {}` when that has ended",
+                    standing(),
+                    address.spec.address
+                )),
+            };
+        }
         Holder::Gone | Holder::Awaited(_) | Holder::Parked(_) | Holder::Outside => {}
     }
     if is_not_on_offer(address, holder, class) {
@@ -342,6 +354,25 @@ fn plan(
     Step::Write(Box::new(next), text)
 }
 
+/// What is to be said of a released address to a tenant, who may not write it.
+fn left_to_an_admin(address: &IPAddress) -> String {
+    let ip = &address.spec.address;
+    let free =
+        format!("is given back; `ipledger release {ip}` by an admin makes it free for others");
+    match address
+        .spec
+        .claim_ref
+        .as_ref()
+        .filter(|_| address.is_reserved())
+    {
+        Some(claim) => format!(
+            "{free}. The next claim of this name gets it only after `ipledger reserve {ip} --for {}`",
+            word(&claim.key())
+        ),
+        None => free,
+    }
+}
+
 /// Who else has work to do before an object may go.
 fn foreign_finalizers(metadata: &ObjectMeta) -> Vec<&str> {
     let all = metadata.finalizers.iter().map(String::as_str);
@@ -372,6 +403,10 @@ fn freed(address: &IPAddress, class: Option<&IPAddressClass>) -> String {
         (Some(phase), _) if phase.is_sticky() => format!(
             "is released, and free for the next claim of class {class} when it is no longer {}",
             phase.as_str()
+        ),
+        (_, "") if let Some(Rest::For(rest)) = Rest::of(&address.metadata) => format!(
+            "is released, and rests for {} before class {class} hands it out again",
+            humantime::format_duration(rest)
         ),
         (_, "") => format!("is free for the next claim of class {class}"),
         (_, workload) => format!(

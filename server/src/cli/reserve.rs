@@ -3,19 +3,20 @@
 use std::time::SystemTime;
 
 use ipledger_core::api::{
-    ClaimPhase, ClaimRef, IPAddress, IPAddressClass, IPAddressSpec, Key, ObjectMeta, ReclaimPolicy,
-    Timestamp, names,
+    ClaimPhase, ClaimRef, IPAddress, IPAddressClaim, IPAddressClass, IPAddressSpec, Key, Kind,
+    ObjectMeta, ReclaimPolicy, Timestamp, names,
 };
 use ipledger_core::net::Ip;
 use ipledger_drivers::range::{self, Rest};
 use tokio::time::{Instant, sleep};
 
 use super::apply::{FAREWELL, POLL, RACES};
-use super::client::Client;
+use super::client::{Client, Scope};
 use super::exit::{CliError, about};
 use super::holder::{Holder, let_go, standing, way_out, word};
 use super::output::{Terminal, plain_name};
 use super::ranges;
+use crate::tables::explained::workload;
 
 /// Whom an address is reserved for.
 #[derive(Clone, Debug, PartialEq)]
@@ -79,7 +80,7 @@ pub(super) async fn run(
                 }
                 let holder = Holder::of(client, &address).await?;
                 if is_going(&address, &holder) && Instant::now() < end {
-                    end_rest(client, address).await?;
+                    end_rest(client, ip, address).await?;
                     sleep(POLL).await;
                     continue;
                 }
@@ -100,6 +101,11 @@ pub(super) async fn run(
                     Holder::Awaited(Some(claim)) if claim.phase() == Some(ClaimPhase::Bound) => {
                         standing(&address, &holder, Timestamp::from(SystemTime::now()))
                     }
+                    _ if address.is_associated() => format!(
+                        "{}, and is still used by {}",
+                        purpose.text(),
+                        workload(&address)
+                    ),
                     _ => purpose.text(),
                 };
                 terminal.tell(&key, &text);
@@ -119,9 +125,16 @@ fn is_going(address: &IPAddress, holder: &Holder) -> bool {
 }
 
 /// Lets the record of an address go although the address was to rest: it is not to be given to a claim.
-async fn end_rest(client: &Client, mut address: IPAddress) -> Result<(), CliError> {
+async fn end_rest(client: &Client, ip: Ip, mut address: IPAddress) -> Result<(), CliError> {
     if Rest::of(&address.metadata).is_none() {
         return Ok(());
+    }
+    // It is free between the end of the old record and the new one.
+    if let Some((claim, class)) = waiting_for(client, ip).await? {
+        return Err(CliError::Taken(format!(
+            "{ip} rests, and {} would get it as soon as that ends; add it to `exclude` with `ipledger edit class {class}`, then run this again",
+            plain_name(&claim)
+        )));
     }
     address.metadata.annotations.remove(range::REUSE_AFTER);
     match client.replace_as(&address).await {
@@ -129,6 +142,26 @@ async fn end_rest(client: &Client, mut address: IPAddress) -> Result<(), CliErro
         Err(e) if !matches!(e.code(), 404 | 409) => Err(about(&address.key(), e)),
         _ => Ok(()),
     }
+}
+
+/// A waiting claim that could be given this address, and its class.
+async fn waiting_for(client: &Client, ip: Ip) -> Result<Option<(Key, String)>, CliError> {
+    let classes = ranges::Listed::find(ip, ranges::classes(client).await?).usable;
+    for claim in &client
+        .list(Kind::IPAddressClaim, &Scope::default())
+        .await?
+        .items
+    {
+        let claim: IPAddressClaim = client.typed(claim)?;
+        let class = claim.resolved_class();
+        if claim.phase() == Some(ClaimPhase::Pending)
+            && claim.spec.family.families().contains(&ip.family())
+            && classes.iter().any(|usable| usable.metadata.name == class)
+        {
+            return Ok(Some((claim.key(), class.to_owned())));
+        }
+    }
+    Ok(None)
 }
 
 fn new(ip: Ip, class: &IPAddressClass, purpose: &Purpose) -> IPAddress {
@@ -167,7 +200,13 @@ fn taken(
         Purpose::Outside(what) => address.spec.in_use_by == *what,
     };
     let free = matches!(holder, Holder::Nobody | Holder::Gone);
-    if address.metadata.is_deleting() || !(free || mine) {
+    // A workload that still uses it can be pointed to another claim of its namespace, and to nothing else.
+    let workload = address
+        .status
+        .as_ref()
+        .and_then(|s| s.associated_to.as_ref());
+    let is_open = free && workload.is_none_or(|workload| matches!(purpose, Purpose::Claim(claim) if claim.namespace == workload.namespace));
+    if address.metadata.is_deleting() || !(is_open || mine) {
         let now = Timestamp::from(SystemTime::now());
         let mut text = format!(
             "{} {}",
@@ -188,6 +227,7 @@ fn taken(
                 "`ipledger edit address {}` changes that",
                 address.spec.address
             )),
+            _ if free => None,
             _ => way_out(address, holder),
         };
         if let Some(way_out) = way_out {
