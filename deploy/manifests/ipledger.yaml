@@ -1256,10 +1256,16 @@ spec:
                 description: The range, for example `10.0.0.64/26`.
                 maxLength: 64
                 type: string
+                x-kubernetes-validations:
+                - message: cannot be changed; delete the object and create it anew
+                  rule: self == oldSelf
               holder:
                 description: The name of the holder, which is that of its node.
                 maxLength: 253
                 type: string
+                x-kubernetes-validations:
+                - message: cannot be changed; delete the object and create it anew
+                  rule: self == oldSelf
               pool:
                 description: The pool that the block was taken from.
                 properties:
@@ -2187,7 +2193,10 @@ spec:
   - expression: variables.holder == '' || (variables.isCore && !variables.isAdministrator)
       || (object.spec.?claimRef.?namespace.orValue('') == oldObject.spec.claimRef.namespace
       && object.spec.?claimRef.?name.orValue('') == oldObject.spec.claimRef.name &&
-      object.spec.?claimRef.?uid.orValue('') == variables.holder) || (object.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('')
+      object.spec.?claimRef.?uid.orValue('') == variables.holder && (!variables.isAdministrator
+      || object.metadata.?annotations[?'local.sdn.cozystack.io/parked-for'].orValue('')
+      != variables.holder || oldObject.metadata.?annotations[?'local.sdn.cozystack.io/parked-for'].orValue('')
+      == variables.holder)) || (object.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('')
       == variables.holder && oldObject.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('')
       != variables.holder)
     messageExpression: '''claim '' + oldObject.spec.claimRef.namespace + ''/'' + oldObject.spec.claimRef.name

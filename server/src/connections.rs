@@ -1,6 +1,7 @@
 //! The connections of an HTTP server, as `axum::serve` has them, with TLS, and bounded: neither a stop nor anybody else waits for
 //! clients that have begun a request and do not go on, or do not read what they have asked for.
 
+use std::collections::VecDeque;
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::{Pin, pin};
@@ -19,7 +20,7 @@ use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch as flag;
+use tokio::sync::{oneshot, watch as flag};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_io_timeout::TimeoutStream;
@@ -43,6 +44,8 @@ const HANDSHAKE: Duration = Duration::from_secs(10);
 const BUFFER: usize = 16 * 1024;
 /// More are not taken.
 const AT_ONCE: usize = 50_000;
+/// A TLS handshake can cost 70 kB before anybody is known. Beyond so many at once, the oldest one is cut off.
+const HANDSHAKES: usize = 512;
 /// How the answer begins to a client that does not.
 pub(crate) const HTTPS_WANTED: &str = "this server speaks HTTPS";
 /// How a client begins that speaks TLS.
@@ -81,12 +84,14 @@ pub(crate) async fn serve(
     stop: flag::Receiver<bool>,
 ) {
     let mut connections = JoinSet::new();
+    let mut handshakes = Handshakes::default();
     loop {
         tokio::select! {
             (socket, peer) = Listener::accept(&mut listener) => {
                 if connections.len() < AT_ONCE {
                     let routes = routes.of(peer.ip());
-                    connections.spawn(connection(socket, peer, routes, tls.clone(), stop.clone()));
+                    let tls = tls.clone().map(|tls| (tls, handshakes.begin()));
+                    connections.spawn(connection(socket, peer, routes, tls, stop.clone()));
                 }
             }
             Some(_) = connections.join_next() => {}
@@ -97,11 +102,28 @@ pub(crate) async fn serve(
     while connections.join_next().await.is_some() {}
 }
 
+/// The handshakes that are not over, oldest first.
+#[derive(Default)]
+struct Handshakes(VecDeque<oneshot::Sender<()>>);
+
+impl Handshakes {
+    /// Notes another one. The result is ready if that is to be cut off; drop it when the handshake is over.
+    fn begin(&mut self) -> oneshot::Receiver<()> {
+        self.0.retain(|handshake| !handshake.is_closed());
+        if self.0.len() >= HANDSHAKES {
+            self.0.pop_front();
+        }
+        let (handshake, cut_off) = oneshot::channel();
+        self.0.push_back(handshake);
+        cut_off
+    }
+}
+
 async fn connection(
     socket: TcpStream,
     address: SocketAddr,
     routes: Router,
-    tls: Option<TlsAcceptor>,
+    tls: Option<(TlsAcceptor, oneshot::Receiver<()>)>,
     stop: flag::Receiver<bool>,
 ) {
     // An event of a watch is a small write, which would wait until the one before it is acknowledged.
@@ -110,11 +132,12 @@ async fn connection(
         address,
         certificate: None,
     };
-    let Some(tls) = tls else {
+    let Some((tls, cut_off)) = tls else {
         return answer(bounded(socket), peer, routes, stop).await;
     };
     let secured = tokio::select! {
         secured = timeout(HANDSHAKE, secure(socket, &tls)) => secured.ok().flatten(),
+        _ = cut_off => None,
         () = stopped(stop.clone()) => None,
     };
     if let Some(socket) = secured {
@@ -297,6 +320,16 @@ mod tests {
             answers.push(answer);
         }
         answers
+    }
+
+    #[test]
+    fn the_oldest_handshake_makes_room_and_finished_ones_do_not_count() {
+        let mut handshakes = Handshakes::default();
+        let mut oldest = handshakes.begin();
+        (0..2 * HANDSHAKES).for_each(|_| drop(handshakes.begin()));
+        assert_eq!(oldest.try_recv(), Err(oneshot::error::TryRecvError::Empty));
+        let _stalled: Vec<_> = (0..HANDSHAKES).map(|_| handshakes.begin()).collect();
+        assert_eq!(oldest.try_recv(), Err(oneshot::error::TryRecvError::Closed));
     }
 
     #[tokio::test(flavor = "multi_thread")]

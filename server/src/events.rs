@@ -1,5 +1,7 @@
 //! What became of objects lately, for their owners: in the log, and in memory for those who ask the API.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -61,16 +63,23 @@ fn now() -> Timestamp {
 }
 
 impl Events {
-    /// Removes what is too old, and the oldest if there are too many.
+    /// Removes what is too old, and, if there are too many, the oldest of the namespaces that have most.
     async fn forget(&self) -> Result<(), StoreError> {
         let mut all: Vec<api::Event> = self.store.list_all().await?;
-        all.sort_by_key(|event| event.metadata.resource_version);
-        let too_many = all.len().saturating_sub(MOST);
+        all.sort_by_key(|event| Reverse(event.metadata.resource_version));
+        let mut counts = BTreeMap::new();
+        let mut ranked = Vec::new();
+        for event in &all {
+            let newer = counts.entry(&event.metadata.namespace).or_insert(0);
+            *newer += 1;
+            ranked.push((*newer, event));
+        }
+        ranked.sort_by_key(|(newer, _)| *newer);
         let now = now();
-        for (place, event) in all.iter().enumerate() {
+        for (place, (_, event)) in ranked.into_iter().enumerate() {
             let last = event.spec.last_timestamp;
             let last = last.or(event.metadata.creation_timestamp);
-            if place < too_many || last.is_some_and(|last| now.since(last) >= AGE) {
+            if place >= MOST || last.is_some_and(|last| now.since(last) >= AGE) {
                 let any = Preconditions::default();
                 match self.store.delete(&event.key(), &any).await {
                     // Somebody else has looked at the same time.
@@ -133,6 +142,11 @@ impl Events {
             last_timestamp: now,
             count: Some(1),
             extra: [
+                // The Python client cannot read an event of `events.k8s.io` without it.
+                (
+                    "eventTime".to_owned(),
+                    json!(humantime::format_rfc3339_micros(SystemTime::now()).to_string()),
+                ),
                 ("source".to_owned(), json!({"component": COMPONENT})),
                 ("reportingComponent".to_owned(), json!(COMPONENT)),
             ]

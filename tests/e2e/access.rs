@@ -1,5 +1,6 @@
 //! Who may use a server that others reach: certificates, tokens, roles, and the words of whoever is turned away.
 
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -341,4 +342,26 @@ fn an_admin_of_a_namespace_works_there_and_leaves_a_true_trail() {
         refused.ends_with("ipaddressclaims/web\",\"code\":401}\n"),
         "{refused}"
     );
+}
+
+#[test]
+fn a_host_follows_the_routes_of_lent_addresses_too() {
+    let site = Site::start(&[]);
+    let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/blocks.yaml");
+    site.run(&["apply", "-f", example]);
+    site.user("n1", &["--role", "host", "--node", "n1"]);
+    for (node, ip) in [("n1", "10.244.3.1"), ("n2", "10.244.3.2")] {
+        let out = site.run(&["ipam", "assign", "web", "--node", node, "--ip", ip]);
+        assert!(out.status.success(), "{}", said(&out));
+    }
+    let mut routes = command(site.home.path())
+        .args(["--kubeconfig", "n1", "ipam", "routes", "--watch"])
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let lines = BufReader::new(routes.stdout.take().unwrap()).lines();
+    let lines: Vec<String> = lines.take(2).map(Result::unwrap).collect();
+    routes.kill().unwrap();
+    routes.wait().unwrap();
+    assert_eq!(lines, ["add 10.244.3.0/26 n1", "add 10.244.3.2/32 n2"]);
 }

@@ -1,6 +1,6 @@
 //! Which class an address comes from if nobody says so, and what becomes of the addresses of a deleted class.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use ipledger_tests::program::{api, class, wait_for};
 
@@ -9,7 +9,7 @@ use crate::commands::Ledger;
 fn default_class(name: &str, addresses: &[&str]) -> Value {
     let mut class = class(name, addresses, "Delete");
     class["metadata"]["annotations"] =
-        serde_json::json!({"ipaddressclass.local.sdn.cozystack.io/is-default-class": "true"});
+        json!({"ipaddressclass.local.sdn.cozystack.io/is-default-class": "true"});
     class
 }
 
@@ -129,4 +129,21 @@ fn whoever_deletes_a_class_is_told_what_claims_hold_of_it_and_that_is_given_back
             .contains("1 address of class pool stays with its claim"),
         "{deleted:?}"
     );
+}
+
+#[test]
+fn patches_of_one_object_at_the_same_moment_all_pass() {
+    let server = &Ledger::new().server;
+    let path = &api("ipaddressclasses/pool");
+    std::thread::scope(|scope| {
+        for writer in 0..48 {
+            scope.spawn(move || {
+                for round in 0..4 {
+                    let patch =
+                        json!({"metadata": {"labels": {format!("l{writer}"): round.to_string()}}});
+                    assert_eq!(server.ask("PATCH", path, Some(&patch)).unwrap().0, 200);
+                }
+            });
+        }
+    });
 }

@@ -268,10 +268,17 @@ async fn an_agent_writes_what_belongs_to_its_node_alone(cluster: Cluster) {
         ("replace", with("lent", json!([])), false),
         ("replace", with("blocks", json!([])), false),
         ("replace", with("allocations", json!({})), false),
+        ("replace", with("freed", json!(["banana"])), false),
+        ("replace", with("sequence", json!(0)), false),
+        ("replace", with("sequence", json!(i64::MAX)), false),
         ("replace", owned, false),
     ] {
         let (done, said) = tries(&bound, verb, &object);
         let right = done == taken && (taken || said.contains("may only borrow from"));
         assert!(right, "{verb} {object}: {said}");
     }
+    eventually("an administrator cannot delete a block by a slip", || {
+        let (_, said) = cluster.send(&["delete", "--dry-run=server"], &block(16, "n2"));
+        said.contains("it goes by itself")
+    });
 }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::{
-    IPBlock, IPBlockSpec, IPHolder, IPHolderSpec, IPPool, IPPoolSpec, IPReservationSpec, Node,
-    NodeSpec,
+    IPBlock, IPBlockSpec, IPHolder, IPHolderSpec, IPPool, IPPoolSpec, IPReservationSpec, Key, Node,
+    NodeSpec, Resource, ResourceSpec,
 };
 use crate::net::{Ip, IpRange, RangeSet};
-use crate::store::{Store, StoreError, StoreExt};
+use crate::store::{ListOptions, Store, StoreError, StoreExt};
 
 /// Everything that block allocation keeps.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +20,7 @@ pub struct Usage {
     pub holders: Vec<IPHolder>,
     nodes: BTreeSet<String>,
     reserved: RangeSet,
+    invalid: Vec<Problem>,
 }
 
 /// The numbers of one pool.
@@ -44,6 +45,14 @@ pub struct PoolUsage {
 /// Something that does not fit together.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
+    /// An object breaks a rule of its kind that its server could not check.
+    #[error("{key} cannot be used as it is: {reason}; correct it")]
+    Invalid {
+        /// The object.
+        key: Key,
+        /// The field, and what is wrong with it.
+        reason: String,
+    },
     /// Two allocations have one address.
     #[error("{ip} is held by {one} and by {other}")]
     Twice {
@@ -105,13 +114,15 @@ impl Usage {
     /// # Errors
     /// That of the store.
     pub async fn read(store: &dyn Store) -> Result<Usage, StoreError> {
-        let reservations = store.list_all::<IPReservationSpec>().await?;
-        let holders = store.list_all::<IPHolderSpec>().await?;
+        let mut invalid = Vec::new();
+        let reservations = list::<IPReservationSpec>(store, &mut invalid).await?;
+        let holders = list::<IPHolderSpec>(store, &mut invalid).await?;
         let nodes: Vec<Node> = store.list_all::<NodeSpec>().await?;
         Ok(Usage {
-            pools: store.list_all::<IPPoolSpec>().await?,
+            pools: list::<IPPoolSpec>(store, &mut invalid).await?,
             blocks: store.list_all::<IPBlockSpec>().await?,
             holders,
+            invalid,
             nodes: nodes.into_iter().map(|node| node.metadata.name).collect(),
             reserved: reservations
                 .iter()
@@ -163,7 +174,7 @@ impl Usage {
 
     /// What does not fit together.
     pub fn problems(&self) -> Vec<Problem> {
-        let mut problems = Vec::new();
+        let mut problems = self.invalid.clone();
         let pools: RangeSet = self.pools.iter().filter_map(IPPool::range).collect();
         // Of pools with one gateway, the first one is named.
         let gateways = self.pools.iter().rev().filter_map(|pool| {
@@ -225,5 +236,31 @@ impl Usage {
             });
         }
         problems
+    }
+}
+
+/// Lists a kind, and notes the objects that are invalid.
+async fn list<S: ResourceSpec>(
+    store: &dyn Store,
+    invalid: &mut Vec<Problem>,
+) -> Result<Vec<Resource<S>>, StoreError> {
+    let (mut options, mut all) = (ListOptions::default(), Vec::new());
+    loop {
+        let page = store.list(S::KIND, &options).await?;
+        for object in page.items {
+            let key = object.key();
+            let mut reason = (S::DEFINITION.errors)(&object)
+                .first()
+                .map(ToString::to_string);
+            match Resource::try_from(object) {
+                Ok(resource) => all.push(resource),
+                Err(e) => reason = Some(e.reason),
+            }
+            invalid.extend(reason.map(|reason| Problem::Invalid { key, reason }));
+        }
+        options.continue_token = page.continue_token;
+        if options.continue_token.is_none() {
+            return Ok(all);
+        }
     }
 }

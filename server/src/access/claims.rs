@@ -1,12 +1,8 @@
 //! Which claims a user may make: from classes on which the user has the verb `use`, as the admission policies of the chart say for
 //! Kubernetes, and only so many.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
-
 use ipledger_core::api::{IPAddressClaim, IPAddressClassSpec, Kind, Object, Role};
 use ipledger_core::store::{ListOptions, Store, StoreError, StoreExt, rules};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{ALL, Act, Caller, Verb};
 
@@ -124,23 +120,4 @@ pub(crate) async fn name_class(
         new.fields = claim.to_object()?.fields;
     }
     Ok(())
-}
-
-/// The namespaces in which a claim is being made by somebody who may make only so many: one after the other, so that each is
-/// counted.
-#[derive(Default)]
-pub(crate) struct Turns(Mutex<BTreeMap<String, Arc<Semaphore>>>);
-
-impl Turns {
-    /// Waits for the turn of a claim in this namespace. It lasts as long as the value.
-    pub(crate) async fn of(&self, namespace: &str) -> Option<OwnedSemaphorePermit> {
-        let turn = {
-            let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            // Those that nobody waits for.
-            all.retain(|_, turn| Arc::strong_count(turn) > 1);
-            let turn = all.entry(namespace.to_owned());
-            Arc::clone(turn.or_insert_with(|| Arc::new(Semaphore::new(1))))
-        };
-        turn.acquire_owned().await.ok()
-    }
 }

@@ -38,7 +38,7 @@ pub(crate) use fields::check as check_fields;
 pub(crate) use folder::{Folder, known_server, note};
 pub(crate) use limits::{Limits, TooMuch, Turn};
 pub use oidc::OidcOptions;
-pub(crate) use oidc::{Issuer, is_issued};
+pub(crate) use oidc::{Issuer, is_issued, time_left};
 pub(crate) use request::{DEFAULT_CLAIMS, NewUser, NoUser, SignIn, UserReport, UsersReport};
 pub(crate) use roles::{Act, Caller, Verb};
 pub(crate) use tls::Tls;
@@ -86,7 +86,6 @@ pub enum AccessError {
 /// Who may ask a server, and how that is found out.
 pub(crate) struct Access {
     pub(crate) users: Arc<Users>,
-    pub(crate) claims: claims::Turns,
     pub(crate) audit: Audit,
     pub(crate) folder: Folder,
     pub(crate) issuer: Option<Issuer>,
@@ -116,7 +115,6 @@ impl Access {
         let host = host.unwrap_or_default();
         Ok(Access {
             users: Arc::default(),
-            claims: claims::Turns::default(),
             audit: Audit::open(folder.path())?,
             url: folder::url(&host, listen.port()),
             folder,

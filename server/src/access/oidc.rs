@@ -106,12 +106,16 @@ impl Issuer {
         validation.validate_nbf = true;
         let claims = jsonwebtoken::decode::<Map<String, Value>>(token, &key, &validation);
         let claims = claims.map_err(|e| e.to_string())?.claims;
-        if self.options.claim == "email"
-            && claims.get("email_verified") == Some(&Value::Bool(false))
-        {
+        // Some issuers write it as a text.
+        let is_unverified = claims
+            .get("email_verified")
+            .is_some_and(|said| *said != true && *said != "true");
+        if self.options.claim == "email" && is_unverified {
             return Err("its issuer has not verified the email address".to_owned());
         }
         let subject = claims.get(&self.options.claim).and_then(Value::as_str);
+        // An empty subject is that of all users who do not sign in with the issuer.
+        let subject = subject.filter(|subject| !subject.is_empty());
         let missing = || format!("it has no claim {}", self.options.claim);
         subject.map(str::to_owned).ok_or_else(missing)
     }
@@ -238,6 +242,17 @@ pub(crate) fn is_issued(token: &str) -> bool {
     token.split('.').count() == 3
 }
 
+/// For how long a token of an issuer still counts. Its signature is not checked here.
+pub(crate) fn time_left(token: &str) -> Option<Duration> {
+    let claims = jsonwebtoken::dangerous::insecure_decode::<Value>(token)
+        .ok()?
+        .claims;
+    let end = claims["exp"].as_f64()? as u64;
+    Some(Duration::from_secs(
+        end.saturating_sub(jsonwebtoken::get_current_timestamp()),
+    ))
+}
+
 #[cfg(test)]
 mod tests {
     use axum::routing::get;
@@ -326,6 +341,8 @@ mod tests {
             ("exp", Value::Null),
             ("nbf", json!(now + 600)),
             ("email", json!(7)),
+            ("email", json!("")),
+            ("email_verified", json!("false")),
             ("email_verified", json!(false)),
         ] {
             wrong.push(token(&own, &header, &with(field, value)));

@@ -100,6 +100,16 @@ impl Users {
         self.known().by_credential.get(fingerprint).cloned()
     }
 
+    /// Whether whoever has signed in to this account could do so again now.
+    pub(crate) fn still_counts(&self, account: &Account) -> bool {
+        self.known().by_name.get(account.name()).is_some_and(|now| {
+            let mut credentials = account.user.spec.credentials.iter();
+            now.user.uid() == account.user.uid()
+                && now.is_valid()
+                && credentials.all(|old| now.user.spec.credentials.contains(old))
+        })
+    }
+
     /// Whom an OpenID issuer calls this. Of two, it is neither.
     pub(crate) fn with_subject(&self, subject: &str) -> Option<Arc<Account>> {
         let known = self.known();

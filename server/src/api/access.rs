@@ -21,14 +21,16 @@ use tokio::task::JoinError;
 use super::body::ObjectBody;
 use super::error::{ApiError, Reason};
 use super::query::{Query, Run};
+use super::turns::Subject;
 use super::{ApiState, MAX_BODY_BYTES};
 use crate::access::{
     Access, Account, Act, Caller, NewUser, NoUser, SignIn, TooMuch, Turn, UserReport, UsersReport,
-    Written, fingerprint, is_active, is_issued, revoke,
+    Written, fingerprint, is_active, is_issued, revoke, time_left,
 };
 
 /// Asked by those who watch over the server, which have no credentials.
 const OPEN: [&str; 3] = ["/healthz", "/livez", "/readyz"];
+const SIGNED_OUT: &str = "the token or certificate is not known here, has expired or was revoked";
 /// Longer ones name nothing.
 const LONGEST_PATH: usize = 512;
 /// Users that the admin of some namespaces may have there.
@@ -113,7 +115,7 @@ pub(super) async fn sign_in(
         .as_ref()
         .map_or("", |account| account.name())
         .to_owned();
-    let admitted = admit(account, &mut request).await;
+    let admitted = admit(&access, account, &mut request).await;
     let answer = async move {
         match admitted {
             Ok(turn) => piecewise(next.run(request).await, turn),
@@ -145,6 +147,7 @@ pub(super) async fn sign_in(
 
 /// Waits for the turn of a request, and tells it who asks.
 async fn admit(
+    access: &Access,
     account: Result<Arc<Account>, ApiError>,
     request: &mut Request,
 ) -> Result<Turn, ApiError> {
@@ -154,8 +157,17 @@ async fn admit(
     let is_chunked = request.headers().contains_key(header::TRANSFER_ENCODING);
     let length = length.unwrap_or(if is_chunked { MAX_BODY_BYTES as u64 } else { 0 });
     let turn = account.limits.request(length).await?;
+    check_signed_in(access, &account)?;
     request.extensions_mut().insert(Caller::User(account));
     Ok(turn)
+}
+
+/// Refuses a user who was revoked, or has expired, since the head of the request. A client can make that take long.
+pub(super) fn check_signed_in(access: &Access, account: &Account) -> Result<(), ApiError> {
+    match access.users.still_counts(account) {
+        true => Ok(()),
+        false => Err(ApiError::new(Reason::Unauthorized, SIGNED_OUT)),
+    }
 }
 
 async fn identify(
@@ -205,8 +217,14 @@ async fn identify(
     };
     match access.users.with_credential(&shown) {
         Some(account) if account.is_valid() => Ok(account),
-        _ => refuse("the token or certificate is not known here, has expired or was revoked"),
+        _ => refuse(SIGNED_OUT),
     }
+}
+
+/// For how long the token of a request counts, if it is one of an issuer. Ours end with their users.
+pub(super) fn token_time_left(headers: &HeaderMap) -> Option<Duration> {
+    let value = headers.get(header::AUTHORIZATION)?.to_str().ok()?;
+    time_left(value.split_once(' ')?.1.trim())
 }
 
 impl From<TooMuch> for ApiError {
@@ -285,6 +303,7 @@ async fn create(
         let message = "nobody can give others more than he may do himself: a role, namespaces or classes are too many";
         return Err(ApiError::new(Reason::Forbidden, message));
     }
+    let _turn = api.turns.of(Subject::Users).await;
     if caller.bounds().is_some() {
         if !new.subject.is_empty() {
             let message = "only an admin of everything says who somebody is at the OpenID issuer";

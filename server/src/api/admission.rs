@@ -5,6 +5,11 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use ipledger_core::api::validate::{self, UnknownField};
 use ipledger_core::api::{Kind, Object};
 use ipledger_core::store::FieldError;
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::core::v1::{Event, Service};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::error::ApiError;
@@ -82,7 +87,7 @@ pub(super) fn read_sent(
             .or_insert_with(|| target.kind.name().into());
     }
     tidy_metadata(&mut body);
-    check_metadata(&body, target)?;
+    check_types(&body, target)?;
     let mut object = Object::from_value(body).map_err(|e| ApiError::bad_request(e.to_string()))?;
     fit(&mut object, target)?;
     if !target.has_schema {
@@ -99,15 +104,18 @@ pub(super) fn read_sent(
     Ok((object, warnings))
 }
 
-/// Names the fields of `metadata` that have the wrong type. An object of another kind than the
+/// Names the fields of Kubernetes that have the wrong type. An object of another kind than the
 /// path's is left to be refused for that.
-fn check_metadata(body: &Value, target: &Target) -> Result<(), ApiError> {
+fn check_types(body: &Value, target: &Target) -> Result<(), ApiError> {
     let text = |pointer: &str| body.pointer(pointer).and_then(Value::as_str);
     let kind = Kind::find(
         text("/apiVersion").unwrap_or_default(),
         text("/kind").unwrap_or_default(),
     );
-    let errors = validate::metadata_types(body);
+    let mut errors = validate::metadata_types(body);
+    if errors.is_empty() && target.has_schema {
+        errors.extend(unreadable_for_clients(body, target.kind));
+    }
     if errors.is_empty() || kind != Some(target.kind) {
         return Ok(());
     }
@@ -116,6 +124,26 @@ fn check_metadata(body: &Value, target: &Target) -> Result<(), ApiError> {
         key.name = text("/metadata/name").unwrap_or_default().to_owned();
     }
     Err(ApiError::unreadable(&key, &errors))
+}
+
+/// A wrong type among the fields that ipledger only carries along. One such object of a tenant would fail the lists of
+/// everybody's typed clients.
+fn unreadable_for_clients(body: &Value, kind: Kind) -> Option<FieldError> {
+    #[derive(Deserialize)]
+    struct AnyKind {
+        #[serde(rename = "metadata")]
+        _metadata: Option<ObjectMeta>,
+    }
+    fn read<T: DeserializeOwned>(body: &Value) -> Option<FieldError> {
+        let e = serde_path_to_error::deserialize::<_, T>(body).err()?;
+        Some(FieldError::new(e.path().to_string(), e.inner().to_string()))
+    }
+    match kind {
+        Kind::Service => read::<Service>(body),
+        Kind::Event => read::<Event>(body),
+        Kind::Lease => read::<Lease>(body),
+        _ => read::<AnyKind>(body),
+    }
 }
 
 /// Manifests say `labels:` with nothing behind it, and tools write `resourceVersion: ""` for none.
@@ -128,6 +156,14 @@ fn tidy_metadata(body: &mut Value) {
             let none =
                 |name: &str, v: &Value| v.is_null() || (name == "resourceVersion" && *v == "");
             metadata.retain(|name, value| !none(name, value));
+            // A label or annotation with nothing behind it is an empty one.
+            let maps = metadata.values_mut().filter_map(Value::as_object_mut);
+            for value in maps
+                .flat_map(|map| map.values_mut())
+                .filter(|v| v.is_null())
+            {
+                *value = "".into();
+            }
         }
         Some(Value::Null) => {
             fields.remove("metadata");
@@ -145,6 +181,10 @@ fn fit(object: &mut Object, target: &Target) -> Result<(), ApiError> {
         )));
     }
     let meta = &mut object.metadata;
+    // Kustomize puts one on every kind that it does not know.
+    if !target.kind.namespaced() {
+        meta.namespace.clear();
+    }
     let path = [
         ("namespace", target.namespace.as_deref()),
         ("name", Some(target.name.as_str())),

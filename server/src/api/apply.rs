@@ -13,6 +13,7 @@ use super::managers::{self, FIELD};
 use super::patch::TRIES;
 use super::query::Query;
 use super::target::{LONGEST_MANAGER, Target};
+use super::turns::Subject;
 use super::write::{WriteError, answer, store_new, write_over};
 
 pub(super) async fn apply(
@@ -47,6 +48,7 @@ pub(super) async fn apply(
             "an apply cannot have metadata.managedFields; leave them out",
         ));
     }
+    let _turn = api.turns.of(Subject::Object(target.key())).await;
     let mut tries = 1;
     loop {
         let current = match api.store.get(&target.key(), ReadAt::Latest).await {

@@ -13,10 +13,12 @@ use serde_json::Value;
 use serde_saphyr::budget::BudgetBreach as Breach;
 use serde_saphyr::{Error as YamlError, UserMessageFormatter};
 
+use super::access::check_signed_in;
 use super::error::{ApiError, Reason};
 use super::json;
 use super::protobuf;
 use super::{ApiState, MAX_BODY_BYTES};
+use crate::access::Caller;
 use crate::connections::ARRIVAL_AT_STOP;
 
 /// A body that takes longer to arrive is given up.
@@ -31,6 +33,8 @@ const TOO_DEEP: &str = "recursion limit exceeded";
 const MAX_NODES: usize = 25_000;
 /// Nodes that the aliases of a YAML body may add.
 const MAX_ALIASED: usize = 10_000;
+/// Text that they may add.
+const MAX_ALIASED_BYTES: usize = 256 * 1024;
 
 /// Content types of an object. A browser sends none of them without asking first. The last is only for what
 /// [`protobuf`] reads.
@@ -237,6 +241,7 @@ async fn receive(request: Request, state: &ApiState) -> Result<Bytes, ApiError> 
         state.clone().stopped().await;
         tokio::time::sleep(ARRIVAL_AT_STOP).await;
     };
+    let caller = request.extensions().get::<Caller>().cloned();
     let body = tokio::select! {
         biased;
         body = Bytes::from_request(request, state) => body,
@@ -249,6 +254,9 @@ async fn receive(request: Request, state: &ApiState) -> Result<Bytes, ApiError> 
         }
         () = stop => return Err(ApiError::stopping()),
     };
+    if let (Some(access), Some(Caller::User(account))) = (&state.access, caller) {
+        check_signed_in(access, &account)?;
+    }
     body.map_err(|rejection| {
         let text = rejection.body_text();
         if rejection.into_response().status() == StatusCode::PAYLOAD_TOO_LARGE {
@@ -298,7 +306,11 @@ fn yaml(bytes: &[u8]) -> Result<Value, ApiError> {
         with_snippet: false,
         strict_booleans: true,
         reject_unsupported_tags: true,
-        budget: serde_saphyr::budget! { max_depth: MAX_DEPTH, max_nodes: MAX_NODES },
+        budget: serde_saphyr::budget! {
+            max_depth: MAX_DEPTH,
+            max_nodes: MAX_NODES,
+            max_total_scalar_bytes: bytes.len() + MAX_ALIASED_BYTES,
+        },
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MAX_ALIASED },
     };
     let value =
@@ -325,6 +337,7 @@ fn yaml_error(error: &YamlError) -> ApiError {
             breach:
                 Breach::Aliases { .. }
                 | Breach::Anchors { .. }
+                | Breach::ScalarBytes { .. }
                 | Breach::AliasAnchorRatio { .. }
                 | Breach::MergeKeys { .. }
                 | Breach::RecordedAnchorEvents { .. }

@@ -9,13 +9,18 @@
 //! The refusal is `Forbidden`, as from an admission policy in Kubernetes. Clients repeat a request that
 //! is answered with `Conflict`, and repeating this one never helps.
 
-use ipledger_core::api::names::{ADDRESS_PROTECTION, CLAIM_PROTECTION, PARKED_FOR, TAKE_FROM};
-use ipledger_core::api::{AddressPhase, ClaimRef, IPBlockSpec, IPHolderSpec, Key, Kind, Object};
+use ipledger_core::api::names::{
+    ADDRESS_PROTECTION, CLAIM_PROTECTION, PARKED_FOR, RESERVED, TAKE_FROM,
+};
+use ipledger_core::api::{
+    AddressPhase, ClaimRef, IPAddressSpec, IPBlockSpec, IPHolderSpec, Key, Kind, Object, Role,
+};
 use ipledger_core::store::{FieldError, ReadAt, Store, StoreError, StoreExt};
 use serde::Deserialize;
 
 use super::error::ApiError;
 use super::write::WriteError;
+use crate::access::Caller;
 
 /// Refuses to write `new` over the address `old` if that takes it from a claim that exists. One that is being
 /// deleted has its address until the core has taken that back and lets the claim go: whoever detaches a
@@ -78,6 +83,29 @@ pub(super) async fn check_deletion(store: &dyn Store, key: &Key) -> Result<(), A
     .into())
 }
 
+/// Leaves the records of administrators to them. A driver deletes only what a driver has made.
+pub(super) async fn check_deleter(
+    store: &dyn Store,
+    caller: &Caller,
+    key: &Key,
+) -> Result<(), StoreError> {
+    let Some(user) = caller.bounds().filter(|_| key.kind == Kind::IPAddress) else {
+        return Ok(());
+    };
+    let address = store.find::<IPAddressSpec>(key, ReadAt::Latest).await?;
+    let is_by_hand = address.is_some_and(|address| {
+        let is_static = address.spec.source.is_none() || address.is_reserved();
+        !address.spec.in_use_by.is_empty() || (is_static && user.role == Role::Driver)
+    });
+    if !is_by_hand {
+        return Ok(());
+    }
+    Err(StoreError::Forbidden {
+        key: key.clone(),
+        reason: "an administrator has recorded this address, and only one deletes it".to_owned(),
+    })
+}
+
 /// Whether the core has taken the address back. It says so on the address first, and then lets the claim go.
 fn is_reclaimed(address: &Object, claim: &Object) -> bool {
     let status = address.fields.get("status");
@@ -104,9 +132,14 @@ pub(super) fn forget_uid(old: &Object, new: &mut Object) {
     }
 }
 
-/// The mark counts for the write that it came with. Kept, it would let any later one take the address.
-pub(super) fn forget_mark(new: &mut Object) {
+/// Drops the marks that would outlive their purpose.
+pub(super) fn forget_marks(new: &mut Object) {
+    // It would let any later write take the address.
     new.metadata.annotations.remove(TAKE_FROM);
+    // It would reserve the address for the next claim that happens to get it.
+    if new.kind == Kind::IPAddress && claim_ref(new).is_none() {
+        new.metadata.annotations.remove(RESERVED);
+    }
 }
 
 /// Gives a new address that names its claim with uid the finalizer that keeps it. The core would add it a

@@ -393,20 +393,18 @@ async fn overlaps(api: &ApiState, usage: &Usage) -> Result<Vec<String>, StoreErr
             unused.map(|why| format!("pool {} is not used: {}", pool.metadata.name, why.message)),
         );
     }
-    for class in api
-        .store
-        .list(Kind::IPAddressClass, &ListOptions::default())
-        .await?
-        .items
-    {
-        let found = overlap::first(&*api.store, class.kind, &overlap::addresses(&class)).await?;
-        problems.extend(found.map(|(pool, shared)| {
-            let (class, pool) = (class.metadata.name, pool.name);
-            format!(
-                "class {class} and pool {pool} hand out the same addresses ({shared}); {}",
-                overlap::ADVICE
-            )
-        }));
+    let (store, all) = (&*api.store, ListOptions::default());
+    let pools = overlap::Pools::read(store, None).await?;
+    for class in store.list(Kind::IPAddressClass, &all).await?.items {
+        let found = pools
+            .against_blocks(store, &overlap::addresses(&class))
+            .await?;
+        let name = class.metadata.name;
+        problems.extend(
+            found.map(|found| {
+                format!("class {name} and a pool hand out the same addresses: {found}")
+            }),
+        );
     }
     Ok(problems)
 }

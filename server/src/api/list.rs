@@ -18,7 +18,7 @@ use super::access::LongAnswer;
 use super::admission::Warnings;
 use super::error::{ApiError, Reason};
 use super::query::{Match, Query};
-use super::table::Form;
+use super::table::{Form, partial};
 use super::target::Target;
 
 /// Objects that are read from the store at once.
@@ -31,8 +31,7 @@ pub(super) async fn answer(
     form: Form,
 ) -> Result<Response, ApiError> {
     let kind = target.kind;
-    let limit = query.number("limit")?.filter(|n| *n > 0);
-    let limit = limit.map_or(usize::MAX, |n| n as usize);
+    let limit = query.limit()?.unwrap_or(usize::MAX);
     let options = ListOptions {
         namespace: target.namespace,
         labels: query.labels()?,
@@ -138,6 +137,10 @@ impl List {
                 json!({"kind": format!("{kind}List"), "apiVersion": kind.api_version()}),
                 "items",
             ),
+            Form::Metadata => (
+                json!({"kind": "PartialObjectMetadataList", "apiVersion": "meta.k8s.io/v1"}),
+                "items",
+            ),
             Form::Table(table) => (table.head(kind), "rows"),
         };
         let mut text = head.to_string();
@@ -155,6 +158,7 @@ impl List {
             to.extend((self.sent > 0).then_some(b','));
             let written = match self.form {
                 Form::Objects => serde_json::to_writer(&mut *to, object),
+                Form::Metadata => serde_json::to_writer(&mut *to, &partial(&object.metadata)),
                 Form::Table(table) => serde_json::to_writer(&mut *to, &table.row(object)),
             };
             written.map_err(|e| StoreError::Internal {

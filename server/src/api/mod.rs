@@ -56,6 +56,7 @@ mod reviews;
 mod strategic;
 mod table;
 mod target;
+mod turns;
 mod watch;
 mod write;
 
@@ -100,6 +101,7 @@ pub struct ApiState {
     access: Option<Arc<Access>>,
     /// Whether objects are pruned, defaulted and validated by the schemas of their kinds.
     schemas: bool,
+    turns: Arc<turns::Turns>,
 }
 
 impl ApiState {
@@ -115,6 +117,7 @@ impl ApiState {
             node: None,
             access: None,
             schemas: true,
+            turns: Arc::default(),
         }
     }
 

@@ -35,6 +35,18 @@ pub(super) async fn provide(store: &dyn Store, of: &Key, run: Run) -> Result<(),
     }
 }
 
+/// Keeps the namespaces that Kubernetes keeps, so that `kubectl delete namespace --all` spares the same claims.
+pub(super) fn check_deletion(key: &Key) -> Result<(), StoreError> {
+    let is_kept = ["default", "kube-system", "kube-public"].contains(&key.name.as_str());
+    if key.kind != Kind::Namespace || !is_kept {
+        return Ok(());
+    }
+    Err(StoreError::Forbidden {
+        key: key.clone(),
+        reason: "this namespace may not be deleted".to_owned(),
+    })
+}
+
 /// Before a namespace is deleted: it stays until nothing is left in it. What the deletion itself must then be about.
 pub(super) async fn keep_until_empty(
     store: &dyn Store,

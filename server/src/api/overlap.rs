@@ -1,79 +1,188 @@
 //! Keeps the addresses of claims and those of pools apart. Each side has its own record of who holds what, so that an address
-//! of both would be given twice. What an `IPReservation` covers is left to claims.
+//! of both would be given twice. What an `IPReservation` covers is left to claims, once no workload holds it.
 //!
-//! Two writes at the same moment can both pass, and a reservation can be deleted later. `ipledger ipam check` finds
-//! the classes that overlap a pool then.
+//! Writes to two servers at the same moment can both pass. `ipledger ipam check` finds the overlap then.
 
-use ipledger_core::api::{IPAddress, IPAddressClass, IPPool, IPReservationSpec, Key, Kind, Object};
+use futures::future::OptionFuture;
+use ipledger_core::api::{
+    IPAddress, IPAddressClass, IPHolder, IPPool, IPPoolSpec, IPReservation, IPReservationSpec, Key,
+    Kind, Object,
+};
 use ipledger_core::net::{IpRange, RangeSet};
-use ipledger_core::store::{FieldError, ListOptions, Store, StoreError, StoreExt};
+use ipledger_core::store::{FieldError, ListOptions, ReadAt, Store, StoreError, StoreExt};
 use ipledger_drivers::range;
+use tokio::sync::OwnedMutexGuard;
 
+use super::ApiState;
 use super::error::ApiError;
+use super::turns::Subject;
 use super::write::WriteError;
 
 /// Objects that are read at once.
 const PAGE: usize = 1_000;
+/// The kinds that give addresses to claims.
+const OF_CLAIMS: &[Kind] = &[Kind::IPAddressClass, Kind::IPAddress];
 
-/// Refuses a class, address or pool that gains addresses of the other side.
+/// Keeps the result of a check true. Hold it until the write is done.
+type Turn = Option<OwnedMutexGuard<()>>;
+
+/// Refuses a write by which two objects would hand out one address.
 pub(super) async fn check(
-    store: &dyn Store,
+    api: &ApiState,
     old: Option<&Object>,
     new: &Object,
-) -> Result<(), WriteError> {
+) -> Result<Turn, WriteError> {
     let field = match (new.kind, old) {
         (Kind::IPAddressClass, _) => "spec.parameters.addresses",
         (Kind::IPAddress, None) => "spec.address",
         (Kind::IPPool, None) => "spec.cidr",
-        _ => return Ok(()),
+        (Kind::IPPool, Some(_)) => "spec.gateway",
+        (Kind::IPReservation, Some(_)) => "spec.addresses",
+        _ => return Ok(None),
     };
-    let gained = addresses(new).subtract(&old.map(addresses).unwrap_or_default());
-    match first(store, new.kind, &gained).await? {
-        None => Ok(()),
-        Some((other, shared)) => {
-            let error = FieldError::new(field, format!("{other} has {shared}, too; {ADVICE}"));
-            Err(WriteError::Refused(ApiError::invalid(
-                &new.key(),
-                vec![error],
-            )))
+    let (before, after) = (old.map(addresses).unwrap_or_default(), addresses(new));
+    let gained = match new.kind {
+        Kind::IPReservation => before.subtract(&after),
+        _ => after.subtract(&before),
+    };
+    if is_empty(&gained) {
+        return Ok(None);
+    }
+    // Addresses come by the thousand, and do not wait for each other.
+    let turn = (new.kind != Kind::IPAddress).then(|| api.turns.of(Subject::Ranges));
+    let turn = OptionFuture::from(turn).await;
+    let (store, key) = (&*api.store, new.key());
+    let pools = Pools::read(store, Some(&key)).await?;
+    let found = match new.kind {
+        Kind::IPPool => pools.against_pool(store, &gained).await?,
+        Kind::IPReservation => {
+            pools
+                .against_claims(store, &gained.intersect(&pools.all()))
+                .await?
+        }
+        _ => pools.against_blocks(store, &gained).await?,
+    };
+    match found {
+        None => Ok(turn),
+        Some(overlap) => {
+            let errors = vec![FieldError::new(field, overlap)];
+            Err(WriteError::Refused(ApiError::invalid(&key, errors)))
         }
     }
 }
 
-/// What to do about an overlap.
-pub(super) const ADVICE: &str =
-    "give them different addresses, or keep those out of the pool with an IPReservation";
-
-/// The first object of the other side that has some of these addresses, and a range of them.
-pub(super) async fn first(
-    store: &dyn Store,
-    kind: Kind,
-    own: &RangeSet,
-) -> Result<Option<(Key, IpRange)>, StoreError> {
-    if own.ranges().next().is_none() {
+/// The same for a deletion: that of a reservation gives its addresses to the pools.
+pub(super) async fn check_deletion(api: &ApiState, key: &Key) -> Result<Turn, WriteError> {
+    if key.kind != Kind::IPReservation {
         return Ok(None);
     }
-    let others: &[Kind] = match kind {
-        Kind::IPPool => &[Kind::IPAddressClass, Kind::IPAddress],
-        _ => &[Kind::IPPool],
-    };
-    let reservations = store.list_all::<IPReservationSpec>().await?;
-    let own = reservations.iter().fold(own.clone(), |own, reserved| {
-        own.subtract(&reserved.ranges())
-    });
-    for kind in others {
+    let old = api.store.get(key, ReadAt::Latest).await?;
+    let mut emptied = old.clone();
+    emptied.fields.clear();
+    check(api, Some(&old), &emptied).await
+}
+
+/// The pools, and what is reserved in them. Each question is answered with the first overlap, and what to do about it.
+pub(super) struct Pools {
+    pools: Vec<IPPool>,
+    reserved: RangeSet,
+}
+
+impl Pools {
+    /// Reads them, except for the object that is being written.
+    pub(super) async fn read(
+        store: &dyn Store,
+        written: Option<&Key>,
+    ) -> Result<Pools, StoreError> {
+        let mut pools = store.list_all::<IPPoolSpec>().await?;
+        pools.retain(|pool| Some(&pool.key()) != written);
+        let reservations = store.list_all::<IPReservationSpec>().await?;
+        let others = reservations.iter().filter(|r| Some(&r.key()) != written);
+        let sets: Vec<RangeSet> = others.map(IPReservation::ranges).collect();
+        let reserved = sets.iter().flat_map(RangeSet::ranges).collect();
+        Ok(Pools { pools, reserved })
+    }
+
+    fn all(&self) -> RangeSet {
+        self.pools.iter().filter_map(IPPool::range).collect()
+    }
+
+    /// Whether workloads have, or can get, some of these addresses for claims.
+    pub(super) async fn against_blocks(
+        &self,
+        store: &dyn Store,
+        own: &RangeSet,
+    ) -> Result<Option<String>, StoreError> {
+        let open = own.subtract(&self.reserved);
+        let mut pools = self.pools.iter();
+        if let Some(found) = pools.find_map(|pool| shared(&open, pool.key(), &assignable(pool))) {
+            return Ok(Some(format!("{found}; {ADVICE}")));
+        }
+        let held = search(store, &[Kind::IPHolder], &own.intersect(&self.all())).await?;
+        Ok(held.map(|found| {
+            format!("{found}; `ipledger who` names its workload, which has to release it first")
+        }))
+    }
+
+    /// Whether claims have, or can get, some of these addresses for workloads.
+    async fn against_claims(
+        &self,
+        store: &dyn Store,
+        own: &RangeSet,
+    ) -> Result<Option<String>, StoreError> {
+        let found = search(store, OF_CLAIMS, &own.subtract(&self.reserved)).await?;
+        Ok(found.map(|found| format!("{found}; {ADVICE}")))
+    }
+
+    /// The same for a pool, which shares nothing with other pools either. It may wait for one that is being deleted.
+    async fn against_pool(
+        &self,
+        store: &dyn Store,
+        own: &RangeSet,
+    ) -> Result<Option<String>, StoreError> {
+        let mut staying = self
+            .pools
+            .iter()
+            .filter(|pool| !pool.metadata.is_deleting());
+        match staying.find_map(|pool| shared(own, pool.key(), &RangeSet::from_ranges(pool.range())))
+        {
+            Some(found) => Ok(Some(format!(
+                "{found}; pools cannot overlap: choose other addresses, or delete that one first"
+            ))),
+            None => self.against_claims(store, own).await,
+        }
+    }
+}
+
+const ADVICE: &str =
+    "give them different addresses, or keep those out of the pool with an IPReservation";
+
+fn is_empty(set: &RangeSet) -> bool {
+    set.ranges().next().is_none()
+}
+
+fn shared(own: &RangeSet, other: Key, its: &RangeSet) -> Option<String> {
+    let range = own.intersect(its).ranges().next()?;
+    Some(format!("{other} has {range}, too"))
+}
+
+/// Names the first object of these kinds that has some of these addresses.
+async fn search(
+    store: &dyn Store,
+    kinds: &[Kind],
+    own: &RangeSet,
+) -> Result<Option<String>, StoreError> {
+    if is_empty(own) {
+        return Ok(None);
+    }
+    for kind in kinds {
         let mut options = ListOptions {
             limit: Some(PAGE),
             ..ListOptions::default()
         };
         loop {
             let page = store.list(*kind, &options).await?;
-            let shares = |other: &Object| {
-                Some((
-                    other.key(),
-                    own.intersect(&addresses(other)).ranges().next()?,
-                ))
-            };
+            let shares = |other: &Object| shared(own, other.key(), &addresses(other));
             if let Some(found) = page.items.iter().find_map(shares) {
                 return Ok(Some(found));
             }
@@ -86,7 +195,12 @@ pub(super) async fn first(
     Ok(None)
 }
 
-/// The addresses that an object hands out, or stands for.
+fn assignable(pool: &IPPool) -> RangeSet {
+    let never = pool.of_network().into_iter().map(IpRange::from);
+    RangeSet::from_ranges(pool.range()).subtract(&never.collect())
+}
+
+/// The addresses that an object hands out, holds or stands for.
 pub(super) fn addresses(object: &Object) -> RangeSet {
     let read = || match object.kind {
         Kind::IPAddressClass => {
@@ -94,15 +208,21 @@ pub(super) fn addresses(object: &Object) -> RangeSet {
             let parameters = range::Parameters::parse(class.parameters.as_ref()).ok()?;
             (class.provisioner == range::NAME).then_some(parameters.usable)
         }
-        Kind::IPAddress => Some(RangeSet::from_ranges([IPAddress::from_object(object)
-            .ok()?
-            .ip()?
-            .into()])),
-        _ => {
-            let pool = IPPool::from_object(object).ok()?;
-            let never = pool.of_network().into_iter().map(IpRange::from);
-            Some(RangeSet::from_ranges(pool.range()).subtract(&never.collect()))
+        Kind::IPAddress => {
+            let ip = IPAddress::from_object(object).ok()?.ip()?;
+            Some(RangeSet::from_ranges([ip.into()]))
         }
+        Kind::IPHolder => {
+            let held = IPHolder::from_object(object).ok()?.spec.allocations;
+            Some(
+                held.into_values()
+                    .flat_map(|a| a.ips)
+                    .map(IpRange::from)
+                    .collect(),
+            )
+        }
+        Kind::IPReservation => Some(IPReservation::from_object(object).ok()?.ranges()),
+        _ => Some(assignable(&IPPool::from_object(object).ok()?)),
     };
     read().unwrap_or_default()
 }

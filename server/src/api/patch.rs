@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use ipledger_core::api::validate;
 use ipledger_core::store::{Part, ReadAt, StoreError};
-use json_patch::PatchOperation;
+use json_patch::{AddOperation, PatchOperation, ReplaceOperation};
 use serde_json::{Map, Value};
 
 use super::admission;
@@ -17,6 +17,7 @@ use super::managers;
 use super::query::Query;
 use super::strategic;
 use super::target::Target;
+use super::turns::Subject;
 use super::write::{WriteError, answer, write_over};
 use super::{ApiState, MAX_BODY_BYTES};
 
@@ -65,6 +66,7 @@ async fn carry_out(
             .is_none_or(|v| v.is_null() || v == ""),
         Change::Steps(steps) => !steps.iter().any(|step| step.path().as_str() == REVISION),
     };
+    let _turn = api.turns.of(Subject::Object(target.key())).await;
     let mut tries = 1;
     loop {
         let current = api.store.get(&target.key(), ReadAt::Latest).await?;
@@ -131,7 +133,19 @@ fn follow(target: &mut Value, steps: &[PatchOperation]) -> Result<(), ApiError> 
                 return Err(ApiError::new(Reason::RequestEntityTooLarge, message));
             }
         }
-        json_patch::patch(target, std::slice::from_ref(step)).map_err(|e| {
+        // Beyond the RFC, Kubernetes takes an absent field for null. Clients add their first finalizer that way.
+        let is_absent = step.path().split_back().is_some_and(|(parent, field)| {
+            let fields = target.pointer(parent.as_str()).and_then(Value::as_object);
+            fields.is_some_and(|fields| !fields.contains_key(&*field.decoded()))
+        });
+        let meant = match step.clone() {
+            PatchOperation::Test(test) if is_absent && test.value.is_null() => continue,
+            PatchOperation::Replace(ReplaceOperation { path, value }) if is_absent => {
+                PatchOperation::Add(AddOperation { path, value })
+            }
+            step => step,
+        };
+        json_patch::patch(target, &[meant]).map_err(|e| {
             let message = format!("step {number} of the JSON patch, {step}: {}", e.kind);
             ApiError::new(Reason::Invalid, message)
         })?;

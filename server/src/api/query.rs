@@ -110,14 +110,30 @@ impl Query {
     }
 
     pub(super) fn labels(&self) -> Result<LabelSelector, ApiError> {
-        Ok(LabelSelector::parse(
-            self.text("labelSelector").unwrap_or_default(),
-        )?)
+        Ok(LabelSelector::parse(self.selector("labelSelector")?)?)
+    }
+
+    /// How many objects at most; `None` for all.
+    pub(super) fn limit(&self) -> Result<Option<usize>, ApiError> {
+        Ok(self.number("limit")?.filter(|n| *n > 0).map(|n| n as usize))
+    }
+
+    /// A watch keeps its selectors in memory for as long as it is open.
+    fn selector(&self, name: &str) -> Result<&str, ApiError> {
+        const TERMS: usize = 100;
+        let text = self.text(name).unwrap_or_default();
+        if text.split(',').count() > TERMS && self.flag("watch")? == Some(true) {
+            let message = format!(
+                "{name} of a watch has more than {TERMS} terms and values; select by fewer"
+            );
+            return Err(ApiError::bad_request(message));
+        }
+        Ok(text)
     }
 
     /// Only those by which the kind can be selected.
     pub(super) fn fields(&self, kind: Kind) -> Result<FieldSelector, ApiError> {
-        let selector = FieldSelector::parse(self.text("fieldSelector").unwrap_or_default())?;
+        let selector = FieldSelector::parse(self.selector("fieldSelector")?)?;
         let selectable = kind.selectable_fields();
         let common = ["metadata.name", "metadata.namespace"];
         if let Some(path) = selector

@@ -7,9 +7,10 @@ use axum::response::{IntoResponse, Response};
 use ipledger_core::api::Kind;
 use ipledger_core::store::{ListOptions, ReadAt, Revision, Store, StoreError};
 
+use super::access::token_time_left;
 use super::error::ApiError;
 use super::query::Query;
-use super::table::Form;
+use super::table::{Form, partial};
 use super::target::Target;
 use super::{ApiState, list, watch};
 
@@ -31,6 +32,7 @@ pub(super) async fn object(
     let object = target.shown(read)?;
     Ok(match form {
         Form::Objects => Json(object).into_response(),
+        Form::Metadata => Json(partial(&object.metadata)).into_response(),
         Form::Table(table) => Json(table.of(&object)).into_response(),
     })
 }
@@ -44,7 +46,7 @@ pub(super) async fn collection(
 ) -> Result<Response, ApiError> {
     let form = Form::of(&headers, &query)?;
     if query.flag("watch")? == Some(true) {
-        return watch::start(api, target, &query, form).await;
+        return watch::start(api, target, &query, form, token_time_left(&headers)).await;
     }
     list::answer(api.store, target, &query, form).await
 }

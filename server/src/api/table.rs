@@ -4,6 +4,7 @@ use std::time::SystemTime;
 
 use axum::http::{HeaderMap, header};
 use ipledger_core::api::{Kind, Object, Timestamp};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::error::ApiError;
@@ -22,6 +23,8 @@ enum Beside {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
     Objects,
+    /// For informers that keep no more than that.
+    Metadata,
     Table(Table),
 }
 
@@ -31,7 +34,11 @@ impl Form {
     /// # Errors
     /// `includeObject` is none of those that there are.
     pub(super) fn of(headers: &HeaderMap, query: &Query) -> Result<Form, ApiError> {
-        if !prefers(headers, ["as=Table", "v=v1", "g=meta.k8s.io"]) {
+        let wants = |form| prefers(headers, [form, "v=v1", "g=meta.k8s.io"]);
+        if wants("as=PartialObjectMetadata") || wants("as=PartialObjectMetadataList") {
+            return Ok(Form::Metadata);
+        }
+        if !wants("as=Table") {
             return Ok(Form::Objects);
         }
         let beside = match query.text("includeObject") {
@@ -91,8 +98,12 @@ impl Table {
         match self.beside {
             Beside::Nothing => json!({"cells": cells}),
             Beside::Object => json!({"cells": cells, "object": object}),
-            Beside::Metadata => json!({"cells": cells, "object": {
-                "kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": object.metadata}}),
+            Beside::Metadata => json!({"cells": cells, "object": partial(&object.metadata)}),
         }
     }
+}
+
+/// An object of which nothing but the metadata is shown.
+pub(super) fn partial(metadata: &impl Serialize) -> Value {
+    json!({"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": metadata})
 }

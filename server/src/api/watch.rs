@@ -31,7 +31,7 @@ use super::ApiState;
 use super::error::ApiError;
 use super::query::Query;
 use super::read::{current_revision, explain};
-use super::table::{Form, Table};
+use super::table::{Form, partial};
 use super::target::Target;
 use crate::access::{Account, Caller};
 
@@ -46,6 +46,7 @@ pub(super) async fn start(
     target: Target,
     query: &Query,
     form: Form,
+    at_most: Option<Duration>,
 ) -> Result<Response, ApiError> {
     let kind = target.kind;
     // Lasts as long as the stream.
@@ -83,9 +84,7 @@ pub(super) async fn start(
     };
     let bookmarks = query.flag("allowWatchBookmarks")? == Some(true);
     let mut encoder = Encoder::new(kind, &options, bookmarks, initial == Some(true));
-    if let Form::Table(table) = form {
-        encoder.table = Some((table, true));
-    }
+    encoder.form = form;
     let events = match api.store.watch(kind, &options).await {
         Ok(events) => events,
         // Clients look for this one inside the stream.
@@ -102,7 +101,7 @@ pub(super) async fn start(
         events,
         encoder,
         api,
-        Duration::from_secs(timeout),
+        Duration::from_secs(timeout).min(at_most.unwrap_or(Duration::MAX)),
         (turn, opening),
     ));
     Ok(([(header::CONTENT_TYPE, "application/json")], body).into_response())
@@ -173,8 +172,9 @@ struct Encoder {
     bookmarks: bool,
     /// Whether the end of the initial objects is to be marked.
     mark_initial_end: bool,
-    /// Each object is sent as a table of one row; only the first one names the columns.
-    table: Option<(Table, bool)>,
+    form: Form,
+    /// Of tables, only the first one names the columns.
+    is_first: bool,
 }
 
 #[derive(Serialize)]
@@ -193,7 +193,8 @@ impl Encoder {
             partial_view: matches!(options.from, WatchFrom::After(_)) && !selects,
             bookmarks,
             mark_initial_end,
-            table: None,
+            form: Form::Objects,
+            is_first: true,
         }
     }
 
@@ -228,11 +229,12 @@ impl Encoder {
     }
 
     fn object(&mut self, change: &str, object: &Object) -> Vec<u8> {
-        let Some((table, is_first)) = &mut self.table else {
-            return line(change, object);
+        let mut table = match self.form {
+            Form::Objects => return line(change, object),
+            Form::Metadata => return line(change, &partial(&object.metadata)),
+            Form::Table(table) => table.of(object),
         };
-        let mut table = table.of(object);
-        if !std::mem::take(is_first) {
+        if !std::mem::take(&mut self.is_first) {
             table["columnDefinitions"] = Value::Null;
         }
         line(change, &table)
@@ -261,7 +263,10 @@ impl Encoder {
             "metadata": {"resourceVersion": revision, "creationTimestamp": null,
                 "annotations": annotations},
         });
-        line("BOOKMARK", &object)
+        match self.form {
+            Form::Metadata => line("BOOKMARK", &partial(&object["metadata"])),
+            _ => line("BOOKMARK", &object),
+        }
     }
 }
 

@@ -6,8 +6,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use futures::future::OptionFuture;
 use ipledger_core::api::validate;
-use ipledger_core::api::{Key, Object, Timestamp};
+use ipledger_core::api::{Key, Kind, Object, Timestamp};
 use ipledger_core::store::rules::{self, Birth, Outcome};
 use ipledger_core::store::{
     Deletion, FieldError, ListOptions, Part, Preconditions, ReadAt, Revision, Store, StoreError,
@@ -27,6 +28,7 @@ use super::namespaces;
 use super::overlap;
 use super::query::{Query, Run};
 use super::target::Target;
+use super::turns::Subject;
 use crate::access::{Caller, check_claim, check_fields, name_class};
 
 /// Names that are tried for one `generateName`.
@@ -64,15 +66,13 @@ pub(super) async fn store_new(
     }
     let store = &*api.store;
     let is_counted = object.kind.namespaced() && caller.bounds().is_some();
-    let _turn = match &api.access {
-        Some(access) if is_counted => access.claims.of(&object.metadata.namespace).await,
-        _ => None,
-    };
+    let quota = || Subject::Quota(object.metadata.namespace.clone());
+    let _turn = OptionFuture::from(is_counted.then(|| api.turns.of(quota()))).await;
     name_class(store, caller, &mut object).await?;
     if let Some(refused) = refusal(store, caller, None, &object, Part::Main).await? {
         return Err(WriteError::Refused(refused));
     }
-    overlap::check(store, None, &object).await?;
+    let _ranges = overlap::check(api, None, &object).await?;
     // After the look at who writes it: this finalizer is the server's own.
     held::protect(&mut object);
     namespaces::provide(store, &object.key(), run).await?;
@@ -237,10 +237,11 @@ pub(super) async fn write_over(
     {
         return Err(WriteError::Refused(refused));
     }
+    let _ranges;
     if part == Part::Main {
         held::check(store, current, &new).await?;
-        overlap::check(store, Some(current), &new).await?;
-        held::forget_mark(&mut new);
+        _ranges = overlap::check(api, Some(current), &new).await?;
+        held::forget_marks(&mut new);
     }
     if run == Run::Real {
         return Ok(store.update(new, part).await?);
@@ -312,7 +313,7 @@ pub(super) async fn delete(
 ) -> Result<Response, ApiError> {
     let (preconditions, run) = delete_options(&query, body)?;
     let key = target.key();
-    let deletion = delete_one(&*api.store, &key, &preconditions, run).await?;
+    let deletion = delete_one(&api, &target.caller, &key, &preconditions, run).await?;
     let answer = match deletion {
         Deletion::Finalizing(object) => Json(object).into_response(),
         Deletion::Gone(last) => Json(json!({
@@ -326,12 +327,17 @@ pub(super) async fn delete(
 }
 
 async fn delete_one(
-    store: &dyn Store,
+    api: &ApiState,
+    caller: &Caller,
     key: &Key,
     preconditions: &Preconditions,
     run: Run,
 ) -> Result<Deletion, ApiError> {
+    let store = &*api.store;
     held::check_deletion(store, key).await?;
+    held::check_deleter(store, caller, key).await?;
+    namespaces::check_deletion(key)?;
+    let _ranges = overlap::check_deletion(api, key).await?;
     if run == Run::Real {
         let preconditions = namespaces::keep_until_empty(store, key, preconditions).await?;
         return Ok(store.delete(key, &preconditions).await?);
@@ -352,7 +358,12 @@ pub(super) async fn delete_all(
     ObjectBody(body): ObjectBody,
 ) -> Result<Response, ApiError> {
     let (wanted, run) = delete_options(&query, body)?;
+    if target.kind == Kind::Namespace {
+        let message = "namespaces are deleted one by one; name one";
+        return Err(ApiError::new(Reason::MethodNotAllowed, message));
+    }
     let mut options = ListOptions {
+        limit: query.limit()?,
         namespace: target.namespace.clone(),
         labels: query.labels()?,
         fields: query.fields(target.kind)?,
@@ -368,7 +379,7 @@ pub(super) async fn delete_all(
                 uid: wanted.uid.clone().or(Some(object.metadata.uid.clone())),
                 revision: wanted.revision,
             };
-            match delete_one(&*api.store, &object.key(), &this, run).await {
+            match delete_one(&api, &target.caller, &object.key(), &this, run).await {
                 Ok(Deletion::Finalizing(object) | Deletion::Gone(object)) => deleted.push(object),
                 Err(e) if e.reason == Reason::NotFound => {}
                 // Another one has its name by now.
@@ -380,7 +391,7 @@ pub(super) async fn delete_all(
             warnings.add(format!("left out: {corrupt}"));
         }
         options.continue_token = page.continue_token;
-        if options.continue_token.is_none() {
+        if options.continue_token.is_none() || options.limit.is_some() {
             let kind = format!("{}List", target.kind);
             let metadata = json!({"resourceVersion": page.revision});
             let list = json!({"kind": kind, "apiVersion": target.kind.api_version(),

@@ -1,17 +1,25 @@
 //! `ipledger ipam routes`: which node each block is to be routed to.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::{HeldBlock, IPBlock, IPHolder, Key, Kind, Object};
 
-use super::client::{Client, ClientError, Scope};
+use super::client::{Client, Scope};
 use super::exit::CliError;
 use super::follow::{Follower, RETRY, Seen};
 use super::output::Terminal;
+use crate::ipam::UsageReport;
 
 /// A route: where to, and the node.
 type Route = (String, String);
+/// The node of each range.
+type Table = BTreeMap<String, String>;
+
+/// Each answer costs the server a reading of all records.
+const POLL: Duration = Duration::from_secs(5);
+const AWAY: &str = "the routes stay until the server is back";
 
 /// Prints the routes that there are and then each change, in the words of `ip route`, until it is stopped. It outlasts
 /// restarts of the server, because only this process knows which routes it has to take back.
@@ -33,19 +41,61 @@ pub(super) async fn follow(client: &Client, terminal: &mut Terminal) -> Result<(
         let seen = match seen {
             Err(e) if has_begun && e.is_retryable() => {
                 if !std::mem::replace(&mut is_away, true) {
-                    terminal.warn(&format!("the routes stay until the server is back: {e}"));
+                    terminal.warn(&format!("{AWAY}: {e}"));
                 }
                 tokio::time::sleep(RETRY).await;
                 continue;
             }
+            // A host may not read the records of others, and an agent serves no objects.
+            Err(e) if matches!(e.code(), 403 | 404) => {
+                drop(all);
+                return poll(client, known.table(), terminal).await;
+            }
             seen => seen?,
         };
         (has_begun, is_away) = (true, false);
-        for (verb, (cidr, node)) in known.take(kind, seen)? {
-            terminal.line(&format!("{verb} {cidr} {node}"))?;
-        }
+        print(known.take(kind, seen), terminal)?;
     }
     Ok(())
+}
+
+/// Goes on from these routes by asking for all of them again and again.
+async fn poll(client: &Client, mut known: Table, terminal: &mut Terminal) -> Result<(), CliError> {
+    loop {
+        match client
+            .look::<UsageReport>(&["ipam", "v1", "usage"], &[])
+            .await
+        {
+            Ok(usage) => {
+                let now = usage.blocks.into_iter().map(|b| (b.cidr, b.node)).collect();
+                print(changes(&known, &now), terminal)?;
+                known = now;
+            }
+            Err(e) if e.is_retryable() => terminal.warn(&format!("{AWAY}: {e}")),
+            Err(e) => return Err(e.into()),
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+fn print(changes: Vec<String>, terminal: &mut Terminal) -> Result<(), CliError> {
+    changes.iter().try_for_each(|line| terminal.line(line))
+}
+
+/// What goes comes first, because a range may have moved.
+fn changes(before: &Table, after: &Table) -> Vec<String> {
+    let missing_in = |verb, from: &Table, other: &Table| {
+        let all = from
+            .iter()
+            .filter(|(cidr, node)| other.get(*cidr) != Some(*node));
+        all.map(|(cidr, node)| format!("{verb} {cidr} {node}"))
+            .collect::<Vec<_>>()
+    };
+    [
+        missing_in("del", before, after),
+        missing_in("add", after, before),
+    ]
+    .concat()
 }
 
 /// The routes that each object stands for.
@@ -53,8 +103,8 @@ pub(super) async fn follow(client: &Client, terminal: &mut Terminal) -> Result<(
 struct Known(BTreeMap<Key, Vec<Route>>);
 
 impl Known {
-    /// Takes in what was seen of a kind; returns what that changes. What goes comes first, because a range may have moved.
-    fn take(&mut self, kind: Kind, seen: Seen) -> Result<Vec<(&'static str, Route)>, ClientError> {
+    /// Takes in what was seen of a kind; returns what that changes.
+    fn take(&mut self, kind: Kind, seen: Seen) -> Vec<String> {
         let mut news = BTreeMap::new();
         match seen {
             Seen::Listed(objects) => {
@@ -72,7 +122,7 @@ impl Known {
         news.retain(|key, now| self.0.get(key).map_or(&[][..], Vec::as_slice) != now.as_slice());
         // Most changes of a node are about single addresses.
         if news.is_empty() {
-            return Ok(Vec::new());
+            return Vec::new();
         }
         let before = self.table();
         for (key, now) in news {
@@ -81,21 +131,11 @@ impl Known {
                 false => self.0.insert(key, now),
             };
         }
-        let after = self.table();
-        let missing_in =
-            |verb, from: &BTreeMap<String, String>, other: &BTreeMap<String, String>| {
-                let all = from
-                    .iter()
-                    .filter(|(cidr, node)| other.get(*cidr) != Some(*node));
-                let all = all.map(|(cidr, node)| (verb, (cidr.clone(), node.clone())));
-                all.collect::<Vec<_>>()
-            };
-        let gone = missing_in("del", &before, &after);
-        Ok([gone, missing_in("add", &after, &before)].concat())
+        changes(&before, &self.table())
     }
 
-    /// The node of each range. A block of one address that is lent is where the address is.
-    fn table(&self) -> BTreeMap<String, String> {
+    /// A block of one address that is lent is where the address is.
+    fn table(&self) -> Table {
         let is_lent = |(key, _): &(&Key, &Vec<Route>)| key.kind == Kind::IPHolder;
         let (lent, blocks): (Vec<_>, Vec<_>) = self.0.iter().partition(is_lent);
         let all = blocks.into_iter().chain(lent);

@@ -73,7 +73,8 @@ async fn create(
         },
         max_claims: args.max_claims,
         node: args.node,
-        expires_in_seconds: Some(args.expires.as_secs()),
+        // Rounded up, because 0 means for ever.
+        expires_in_seconds: Some(args.expires.as_secs_f64().ceil() as u64),
         certificate: args.certificate,
         subject: args.oidc,
     };

@@ -147,3 +147,26 @@ async fn a_field_that_is_there_twice_is_refused_because_nobody_knows_which_is_me
         assert!(message.contains("line 1"), "{message}");
     }
 }
+
+#[tokio::test]
+async fn a_small_request_does_not_grow_large_in_memory() {
+    let server = Server::new();
+    let bomb = format!("a: &a {}\nb: [{}]", "x".repeat(50_000), "*a,".repeat(20));
+    let form = "application/apply-patch+yaml";
+    let mut request = crate::request("PATCH", &format!("{CLAIMS}/a?fieldManager=m"), None);
+    request
+        .headers_mut()
+        .insert("content-type", form.parse().unwrap());
+    *request.body_mut() = bomb.into();
+    let answer = server.send(request).await;
+    assert!(
+        answer
+            .refused(400, "BadRequest")
+            .contains("write the values out")
+    );
+    let watch = format!(
+        "{CLAIMS}?watch=1&timeoutSeconds=1&labelSelector={}a",
+        "a,".repeat(7_000)
+    );
+    server.get(&watch).await.refused(400, "BadRequest");
+}

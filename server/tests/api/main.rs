@@ -12,11 +12,13 @@ mod bodies;
 mod discovery;
 mod events;
 mod fields;
+mod habits;
 mod held;
 mod ipam;
 mod lists;
 mod namespaces;
 mod objects;
+mod overlaps;
 mod patches;
 mod refusals;
 #[path = "../../../tests/src/objects.rs"]

@@ -270,3 +270,16 @@ async fn each_event_reaches_a_client_at_once_over_a_connection() {
     }
     serving.abort();
 }
+
+#[tokio::test]
+async fn a_watch_ends_with_the_token_of_an_issuer() {
+    // `{"alg":"ES256"}` and `{"exp":1}`.
+    let token = "Bearer eyJhbGciOiJFUzI1NiJ9.eyJleHAiOjF9.AA";
+    let mut request = crate::request("GET", &format!("{CLAIMS}?watch=1"), None);
+    request
+        .headers_mut()
+        .insert("authorization", token.parse().unwrap());
+    let server = Server::new();
+    let ended = tokio::time::timeout(std::time::Duration::from_secs(60), server.send(request));
+    assert_eq!(ended.await.unwrap().code, 200);
+}

@@ -70,6 +70,7 @@ impl ResourceSpec for IPBlockSpec {
             Column::new("Pool", ".spec.pool.name"),
             Column::new("Holder", ".spec.holder"),
         ],
+        immutable: &["spec.cidr", "spec.holder"],
         selectable: &["spec.holder", "spec.pool.name"],
         ..Definition::OURS
     };

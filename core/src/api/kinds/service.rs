@@ -92,6 +92,7 @@ impl ResourceSpec for ServiceSpec {
                 ".metadata.annotations.local\\.sdn\\.cozystack\\.io/ip-address-claim",
             ),
         ],
+        selectable: &["spec.type"],
         ..Definition::OF_KUBERNETES
     };
     type Status = ServiceStatus;

@@ -128,7 +128,14 @@ impl Space {
         }
         if let Lack::Ip(ip) = lack {
             let by = match self.holder_of(ip) {
-                Some(other) => format!("its block is that of node {other}"),
+                Some(other) if self.config.strict_affinity => {
+                    format!("its block is that of node {other}")
+                }
+                Some(other) => format!("it is held or rests in a block of node {other}"),
+                None if room == 0 => {
+                    "it lies in a free block, and the node has all that maxBlocksPerHost allows"
+                        .to_owned()
+                }
                 None => "it is reserved, or its block cannot be had".to_owned(),
             };
             return Err(Refused::Taken { ip, by });
@@ -137,6 +144,11 @@ impl Space {
             "the node has {own} of at most {} blocks",
             self.config.max_blocks_per_host
         );
+        if let (Lack::Count(_, missing), asked @ 2..) = (lack, ask.counts[index(family)]) {
+            why = format!(
+                "{missing} of the {asked} asked for are missing, so none is assigned; with the others {why}"
+            );
+        }
         for (name, pool) in &pools {
             let taken = pool.taken.len();
             why += &format!(

@@ -1061,10 +1061,16 @@ spec:
                 description: The range, for example `10.0.0.64/26`.
                 maxLength: 64
                 type: string
+                x-kubernetes-validations:
+                - message: cannot be changed; delete the object and create it anew
+                  rule: self == oldSelf
               holder:
                 description: The name of the holder, which is that of its node.
                 maxLength: 253
                 type: string
+                x-kubernetes-validations:
+                - message: cannot be changed; delete the object and create it anew
+                  rule: self == oldSelf
               pool:
                 description: The pool that the block was taken from.
                 properties:

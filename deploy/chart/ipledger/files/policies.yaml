@@ -45,10 +45,13 @@ spec:
       variables.holder == '' || (variables.isCore && !variables.isAdministrator) ||
       (object.spec.?claimRef.?namespace.orValue('') == oldObject.spec.claimRef.namespace
       && object.spec.?claimRef.?name.orValue('') == oldObject.spec.claimRef.name &&
-      object.spec.?claimRef.?uid.orValue('') == variables.holder) ||
+      object.spec.?claimRef.?uid.orValue('') == variables.holder &&
+      (!variables.isAdministrator ||
+      object.metadata.?annotations[?'local.sdn.cozystack.io/parked-for'].orValue('') != variables.holder ||
+      oldObject.metadata.?annotations[?'local.sdn.cozystack.io/parked-for'].orValue('') == variables.holder)) ||
       (object.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('') == variables.holder &&
-      oldObject.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('')
-      != variables.holder)
+      oldObject.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('') !=
+      variables.holder)
     messageExpression: "'claim ' + oldObject.spec.claimRef.namespace + '/' + oldObject.spec.claimRef.name + ' holds this address, and this change would take it away; delete the claim to release it, or say that you mean it with the annotation local.sdn.cozystack.io/take-from: ' + variables.holder + ' in the same write'"
     reason: Forbidden
   - expression: >-

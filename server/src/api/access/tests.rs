@@ -723,3 +723,60 @@ async fn a_body_without_a_content_type_is_json_for_those_who_sign_in() {
     let answer = world.routes.clone().oneshot(request.unwrap()).await;
     assert_eq!(answer.unwrap().status(), 201);
 }
+
+#[tokio::test]
+async fn a_request_whose_body_arrives_after_its_user_was_revoked_does_nothing() {
+    let world = Arc::new(World::new().await);
+    let owner = world.clone();
+    let late = stream::once(async move {
+        let revoked = owner.ask("owner", "DELETE", "/access/v1/users/admin", None);
+        assert_eq!(revoked.await.0, 200);
+        let heir = json!({"name": "heir", "role": "admin", "namespaces": ["a"]});
+        Ok::<_, axum::Error>(heir.to_string())
+    });
+    let request = Request::post("/access/v1/users")
+        .header(
+            header::AUTHORIZATION,
+            format!("Bearer {}", world.tokens["admin"]),
+        )
+        .header(header::HOST, "ledger.example:7440")
+        .header(header::CONTENT_TYPE, "application/json")
+        .body(Body::from_stream(late));
+    let answer = world.routes.clone().oneshot(request.unwrap()).await;
+    assert_eq!(answer.unwrap().status(), 401);
+}
+
+#[tokio::test]
+async fn requests_at_once_keep_to_the_number_of_users_of_an_admin() {
+    let world = World::new().await;
+    let names: Vec<_> = (0..USERS_OF_AN_ADMIN + 20)
+        .map(|n| format!("u{n}"))
+        .collect();
+    let viewer = json!({"role": "viewer", "namespaces": ["a"]});
+    for names in names.chunks(30) {
+        let made = names
+            .iter()
+            .map(|name| world.make("admin", name, viewer.clone()));
+        futures::future::join_all(made).await;
+    }
+    let (_, listed) = world.ask("admin", "GET", "/access/v1/users", None).await;
+    assert_eq!(listed["users"].as_array().unwrap().len(), USERS_OF_AN_ADMIN);
+}
+
+#[tokio::test]
+async fn only_an_admin_deletes_the_record_of_a_printer() {
+    let world = World::new().await;
+    let printer = json!({"apiVersion": Kind::IPAddress.api_version(), "kind": "IPAddress",
+        "metadata": {"name": "ip-192-0-2-20"},
+        "spec": {"address": "192.0.2.20", "className": "lan", "inUseBy": "printer"}});
+    let all = format!("{LOCAL}/ipaddresses");
+    assert_eq!(
+        world.ask("owner", "POST", &all, Some(&printer)).await.0,
+        201
+    );
+    for (who, code) in [("driver", 403), ("controller", 403), ("owner", 200)] {
+        for path in [&format!("{all}/ip-192-0-2-20"), &all] {
+            assert_eq!(world.ask(who, "DELETE", path, None).await.0, code, "{who}");
+        }
+    }
+}

@@ -70,7 +70,10 @@ pub(super) const POLICIES: &[Policy] = &[
                 "variables.holder == '' || (variables.isCore && !variables.isAdministrator) || \
                  (object.spec.?claimRef.?namespace.orValue('') == oldObject.spec.claimRef.namespace && \
                  object.spec.?claimRef.?name.orValue('') == oldObject.spec.claimRef.name && \
-                 object.spec.?claimRef.?uid.orValue('') == variables.holder) || \
+                 object.spec.?claimRef.?uid.orValue('') == variables.holder && \
+                 (!variables.isAdministrator || \
+                 object.metadata.?annotations[?'local.sdn.cozystack.io/parked-for'].orValue('') != variables.holder || \
+                 oldObject.metadata.?annotations[?'local.sdn.cozystack.io/parked-for'].orValue('') == variables.holder)) || \
                  (object.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('') == variables.holder && \
                  oldObject.metadata.?annotations[?'local.sdn.cozystack.io/take-from'].orValue('') != variables.holder)",
                 "'claim ' + oldObject.spec.claimRef.namespace + '/' + oldObject.spec.claimRef.name + ' holds this \

@@ -40,12 +40,49 @@ spec:
         object.spec.?leaving == oldObject.spec.?leaving &&
         object.spec.?lent.orValue([]).filter(l, l.to != variables.node) ==
         oldObject.spec.?lent.orValue([]).filter(l, l.to != variables.node) &&
+        object.spec.sequence - oldObject.spec.sequence in [0, 1] &&
+        object.spec.?freed.orValue([]).all(a, isIP(a)) && object.spec.?lent.orValue([]).all(l, isIP(l.ip)) &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
   validations:
     - expression: variables.node != '' && (variables.owner == variables.node || variables.borrows)
       messageExpression: >-
         'the agent of node "' + variables.node + '" writes what is its own, and may only borrow from ' + variables.owner
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $name | quote }}
+  labels:
+    {{- include "ipledger.labels" $this | nindent 4 }}
+spec:
+  policyName: {{ $name | quote }}
+  validationActions: {{ toJson .Values.policies.validationActions }}
+{{- $name = include "ipledger.policyName" (dict "root" . "policy" "blocks") }}
+---
+# The addresses of a block or record that is deleted by hand are given out a second time. ipledger names the uid of what it
+# deletes, and `kubectl delete` does not.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name | quote }}
+  labels:
+    {{- include "ipledger.labels" $this | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [ipam.local.sdn.cozystack.io]
+        apiVersions: ["*"]
+        operations: [DELETE]
+        resources: [ipblocks, ipholders]
+  matchConditions:
+    - name: is-no-agent
+      expression: request.userInfo.username != {{ $account | squote }}
+  validations:
+    - expression: request.options.?preconditions.?uid.hasValue()
+      message: it goes by itself; delete its node, or the pool, and release what workloads have
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
