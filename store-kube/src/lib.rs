@@ -42,7 +42,7 @@ mod wire;
 mod write;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use async_trait::async_trait;
 use ipledger_core::api::{Key, Kind, Object};
@@ -68,6 +68,8 @@ struct Inner {
     /// For each kind, up to where the server has shown it to a watch of the whole kind; `None` while
     /// there is none.
     shown: [Sender<Option<Revision>>; Kind::ALL.len()],
+    /// For each kind, whether it was taken for empty because the server did not know it.
+    lacked: [AtomicBool; Kind::ALL.len()],
     closed: Sender<bool>,
     writes: AtomicU64,
 }
@@ -75,6 +77,11 @@ struct Inner {
 impl Inner {
     fn wanted(&self, kind: Kind) -> &Sender<Revision> {
         &self.wanted[kind as usize]
+    }
+
+    /// Notes whether the server lacks a kind; returns whether it did before.
+    fn lacks(&self, kind: Kind, lacks: bool) -> bool {
+        self.lacked[kind as usize].swap(lacks, Relaxed)
     }
 
     fn shown(&self, kind: Kind) -> &Sender<Option<Revision>> {
@@ -104,6 +111,7 @@ impl KubeStore {
             options,
             wanted: Default::default(),
             shown: Default::default(),
+            lacked: Default::default(),
             closed: Sender::new(false),
             writes: AtomicU64::new(0),
         };

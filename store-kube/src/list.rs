@@ -34,6 +34,7 @@ impl Inner {
         if let Err(failure) = &answer
             && is_lacking(kind, failure)
         {
+            self.lacks(kind, true);
             return Ok(ListPage {
                 revision: before,
                 ..ListPage::default()

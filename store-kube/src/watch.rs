@@ -252,6 +252,7 @@ impl Follower {
 
     /// The cluster lacks the kind: nothing has happened to it until now. Returns when that is worth another look.
     async fn lacks(&mut self, last: Revision) -> End {
+        self.inner.lacks(self.kind, true);
         if let Err(end) = self.reached(last).await {
             return end;
         }
@@ -282,6 +283,11 @@ impl Follower {
     }
 
     async fn read(&mut self, opened: Opened) -> End {
+        // The 404 may have come from a proxy, or from one server of several, while there were objects.
+        if self.inner.lacks(self.kind, false) {
+            let reason = format!("{} was not served for a while", self.kind);
+            return End::Failed(StoreError::Expired { reason });
+        }
         let Opened { mut lines, short } = opened;
         if let Err(end) = self.sync_if_reached().await {
             return end;

@@ -120,7 +120,7 @@ fn what_is_typed_wrong_is_named_with_what_to_write_instead() {
             4,
             vec!["held by claim default/web", "`ipledger release web`"],
         ),
-        ("release 10.0.0.1", 3, vec!["10.0.0.1 is not in the ledger"]),
+        ("release 10.0.0.1", 3, vec!["10.0.0.1 is in no class"]),
         ("release 192.0.2", 2, vec!["\"192.0.2\" is not an address"]),
         ("release class/pool", 2, vec!["`class/pool` is neither"]),
         ("reserve web", 2, vec!["web", "is not an address"]),

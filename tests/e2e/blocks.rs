@@ -226,19 +226,17 @@ fn claims_and_a_pool_share_only_addresses_that_a_reservation_keeps_out_of_the_po
     assert_eq!(create_class("shared", "10.244.7.0/24"), 201);
     site.prints("ipam check");
 
+    // A pool may wait for one that is being deleted.
+    site.prints("ipam assign web --node n1");
+    site.prints("wait ippool pods-v4 --for condition=Allocatable");
+    site.prints("delete ippool pods-v4");
     assert_eq!(create_ipam("IPPool", json!({"cidr": "10.244.9.0/24"})), 201);
     site.prints("wait ippool new --for condition=Allocatable=False");
-    assert!(
-        site.run("ipam check")
-            .out
-            .contains("pool new is not used: the older pool pods-v4")
-    );
-    site.prints("delete ipreservation new");
     let check = site.run("ipam check");
     assert!(
         check
             .out
-            .contains("class shared and pool pods-v4 hand out the same addresses"),
+            .contains("pool new is not used: the older pool pods-v4"),
         "{check:?}"
     );
 }
@@ -263,10 +261,13 @@ fn what_a_host_does_not_list_is_shown_as_nobodys() {
         said.code == Some(2) && said.err.contains("names no address"),
         "{said:?}"
     );
-    std::fs::write(list.path(), format!("eth0 UP {ip}")).unwrap();
     for _ in 0..2 {
+        std::fs::write(list.path(), format!("eth0 UP {ip}")).unwrap();
         assert_eq!(site.prints(&hand_over), "1 addresses live on n1\n");
     }
+    wait_for("a file that nobody writes anew to be refused", || {
+        site.run(&hand_over).err.contains("before the last list")
+    });
     let leaks = || site.prints("gc --dry-run");
     wait_for("the leak is seen", || {
         leaks().contains("its host does not list it")

@@ -16,7 +16,10 @@ fn the_quickstart_ends_with_all_claims_but_one_bound_and_that_one_says_why() {
     let dir = tempdir().unwrap();
     let server = Server::start(&dir.path().join("l.db"), &["--apply", &quickstart()]);
     wait_for("the table is printed", || {
-        server.printed().contains("FamilyUnavailable")
+        // The log has the reason earlier.
+        let printed = server.printed();
+        let table = printed.split_once("NAMESPACE");
+        table.is_some_and(|(_, rows)| rows.contains("FamilyUnavailable"))
     });
     let claims = server.claims("default");
     let pending: Vec<_> = claims.iter().filter(|c| c.phase != "Bound").collect();

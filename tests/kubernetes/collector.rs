@@ -1,7 +1,11 @@
 //! The collector of the chart releases what pods and nodes of a real cluster leave behind, and leaves alone what lives.
 
 use std::process::Command;
+use std::time::Duration;
 
+use futures::StreamExt;
+use ipledger_core::api::Kind;
+use ipledger_core::store::{ListOptions, Store, StoreError, WatchFrom, WatchOptions};
 use ipledger_tests::kubernetes::ADMIN;
 use ipledger_tests::program::{Server, binary, free_port};
 use serde_json::{Value, json};
@@ -72,11 +76,33 @@ fn define_machines(cluster: &Cluster) {
     cluster.wait_until_served();
 }
 
+/// Defines virtual machines on the way.
+async fn a_kind_that_was_not_served_has_to_be_listed_again(cluster: &Cluster) {
+    let (store, kind) = (
+        cluster.store(Duration::from_secs(30)).await,
+        Kind::VirtualMachineInstance,
+    );
+    let nothing = store.list(kind, &ListOptions::default()).await.unwrap();
+    define_machines(cluster);
+    let path = "/apis/kubevirt.io/v1/virtualmachineinstances";
+    eventually("they are served", || {
+        cluster
+            .ask("GET", path, None)
+            .is_ok_and(|(code, _)| code == 200)
+    });
+    let from = WatchOptions::all(WatchFrom::After(nothing.revision));
+    let first = store.watch(kind, &from).await.unwrap().next().await;
+    let Some(Err(StoreError::Expired { reason })) = first else {
+        panic!("the watch goes on: {first:?}");
+    };
+    assert!(reason.contains("was not served"), "{reason}");
+}
+
 async fn what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his_addresses(
     cluster: Cluster,
 ) {
     chart::install_with(&cluster, &["crds.install=false", "agent.enabled=true"]);
-    define_machines(&cluster);
+    a_kind_that_was_not_served_has_to_be_listed_again(&cluster).await;
     cluster.ctl(&["create", "serviceaccount", "default", "-n", TEAM]);
     for node in ["n1", "n2"] {
         cluster.create(&json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": node}}));

@@ -22,10 +22,6 @@ pub struct LiveList {
     pub(super) ips: BTreeSet<Ip>,
     /// When it was handed over.
     at: Timestamp,
-    /// When it was made, if that was before the list before it was handed over. Only then are the clocks of host and server
-    /// compared.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    made: Option<Timestamp>,
 }
 
 impl LiveList {
@@ -37,25 +33,19 @@ impl LiveList {
         serde_json::from_str(node.metadata.annotation(LiveList::ANNOTATION)?).ok()
     }
 
+    /// When the last list of this node was handed over, by the clock of its host. The next one has to be made later.
+    pub fn handed_over(node: &Node) -> Option<Timestamp> {
+        Some(LiveList::of(node)?.at)
+    }
+
     /// Hands a list over: it replaces the one before. `holder` is the record of the node as it is now, if there is one.
-    /// `made` is when the list was written and `at` is now, both by the clock of the host.
-    pub fn hand_over(
-        node: &mut Node,
-        holder: Option<&IPHolder>,
-        ips: BTreeSet<Ip>,
-        made: Timestamp,
-        at: Timestamp,
-    ) {
+    pub fn hand_over(node: &mut Node, holder: Option<&IPHolder>, ips: BTreeSet<Ip>, at: Timestamp) {
         let record = holder
             .map(|holder| holder.uid().to_owned())
             .unwrap_or_default();
         let before = LiveList::of(node).filter(|before| before.record == record);
         let list = LiveList {
             newest: holder.map_or(0, |holder| holder.spec.sequence),
-            made: before
-                .as_ref()
-                .is_some_and(|before| made < before.at)
-                .then_some(made),
             counts_for: before.map_or(0, |before| before.newest),
             record,
             ips,
@@ -71,8 +61,6 @@ impl LiveList {
 
     /// Whether the list would name this allocation if it lived.
     pub(super) fn covers(&self, holder: &IPHolder, allocation: &Allocation) -> bool {
-        holder.uid() == self.record
-            && allocation.sequence <= self.counts_for
-            && self.made.is_none_or(|made| allocation.since <= made)
+        holder.uid() == self.record && allocation.sequence <= self.counts_for
     }
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use ipledger_core::api::{
     CONFIG_HASH, IPAMConfigSpec, IPBlock, IPHolderSpec, Key, Kind, Node, Pod, PodIp, PodSpec,
-    Timestamp, VM_NAME, VirtualMachineInstance, VmInterface,
+    VM_NAME, VirtualMachineInstance, VmInterface,
 };
 use ipledger_core::blocks::{Assign, Request};
 use ipledger_core::gc::{Collector, LiveList, Rule};
@@ -449,14 +449,10 @@ async fn list(w: &World, ips: &[&str]) {
 }
 
 async fn list_on(w: &World, name: &str, ips: &[&str]) {
-    list_made_at(w, name, ips, w.clock.now()).await;
-}
-
-async fn list_made_at(w: &World, name: &str, ips: &[&str], made: Timestamp) {
     let holder = w.holder(name).await;
     let ips: BTreeSet<Ip> = ips.iter().map(|ip| Ip::parse(ip).unwrap()).collect();
     let hand_over = |node: &mut Node| {
-        LiveList::hand_over(node, holder.as_ref(), ips.clone(), made, w.clock.now());
+        LiveList::hand_over(node, holder.as_ref(), ips.clone(), w.clock.now());
         true
     };
     w.store
@@ -707,17 +703,11 @@ async fn a_list_takes_nothing_that_another_host_lists_or_that_it_cannot_know_of(
 }
 
 #[tokio::test]
-async fn an_old_list_that_is_handed_over_again_takes_nothing_that_was_assigned_after_it() {
+async fn a_host_that_sends_no_more_lists_is_named() {
     with(POOLS, async |w| {
         let gc = Gc::of(w).await;
-        let made = w.clock.now();
-        w.clock.advance(2);
-        w.one("n1", "later").await;
-        for _ in 0..4 {
-            list_made_at(w, "n1", &["192.0.2.9"], made).await;
-            gc.scan_after(GRACE).await;
-        }
-        assert_eq!(gc.held().await, 1);
+        list(w, &[&w.one("n1", "web").await]).await;
+        gc.scan().await;
         assert!(gc.collector.silent().is_empty());
         w.clock.advance(10 * GRACE);
         assert_eq!(gc.collector.silent(), ["n1"], "its timer has stopped");

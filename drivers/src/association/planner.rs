@@ -221,7 +221,14 @@ impl Association {
             });
             let left = again.map(|(last, then)| {
                 let is_removed = service.metadata.annotation(&last.key).is_none();
-                let pause = if is_removed { AGAIN } else { SOON };
+                // Without its pin it may have been given the address of somebody else.
+                let is_astray =
+                    is_pinned && service.ingress().any(|ip| last.ips().all(|own| own != ip));
+                let pause = if is_removed && !is_astray {
+                    AGAIN
+                } else {
+                    SOON
+                };
                 (*then + pause).saturating_sub(at.monotonic)
             });
             if let Some(left) = left.filter(|left| !left.is_zero()) {

@@ -471,3 +471,24 @@ fn a_service_does_not_keep_its_pin_by_removing_the_record_of_the_driver() {
     let web = written(&pass(&mut driver, "web", 0).0).unwrap();
     assert_eq!(pins.map(|key| web.metadata.annotation(key)), [None; 2]);
 }
+
+#[test]
+fn a_service_that_got_another_address_without_its_pin_does_not_wait_for_a_minute() {
+    let mut driver = driver(ClaimFamily::IPv4, &["10.0.0.1"]);
+    let mut class = IPAddressClass::default();
+    class.metadata.name = "c".to_owned();
+    show(&mut driver, class);
+    let mut address = held("10.0.0.1", "one");
+    served(&mut address);
+    let there = BTreeMap::from([(address.key(), address.clone().into())]);
+    show(&mut driver, address);
+    for (second, ingress, is_pinned) in [
+        (0, "10.0.0.1", true),
+        (6, "10.0.0.1", false),
+        (7, "192.0.2.7", true),
+    ] {
+        show(&mut driver, showing(service("web", "one"), &[ingress]));
+        let (writes, _) = pass_that_reads(&there, &mut driver, "web", second);
+        assert_eq!(written(&writes).is_some(), is_pinned, "after {second} s");
+    }
+}

@@ -138,10 +138,29 @@ fn unreadable_for_clients(body: &Value, kind: Kind) -> Option<FieldError> {
         let e = serde_path_to_error::deserialize::<_, T>(body).err()?;
         Some(FieldError::new(e.path().to_string(), e.inner().to_string()))
     }
+    // Go reads these with six decimals and no other number.
+    let micro_times = |fields: [&str; 2]| {
+        let is_wrong = |field: &&str| {
+            let time = field.split('.').fold(body, |at, name| &at[name]).as_str();
+            time.is_some_and(|time| {
+                let (_, decimals) = time.split_once('.').unwrap_or_default();
+                decimals.bytes().take_while(u8::is_ascii_digit).count() != 6
+            })
+        };
+        let field = fields.into_iter().find(is_wrong)?;
+        Some(FieldError::new(
+            field,
+            "must have microseconds, as 2026-11-30T17:06:41.000000Z",
+        ))
+    };
     match kind {
         Kind::Service => read::<Service>(body),
-        Kind::Event => read::<Event>(body),
-        Kind::Lease => read::<Lease>(body),
+        Kind::Event => {
+            read::<Event>(body).or_else(|| micro_times(["eventTime", "series.lastObservedTime"]))
+        }
+        Kind::Lease => {
+            read::<Lease>(body).or_else(|| micro_times(["spec.acquireTime", "spec.renewTime"]))
+        }
         _ => read::<AnyKind>(body),
     }
 }

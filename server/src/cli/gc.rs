@@ -21,6 +21,8 @@ use crate::ipam::{LeakReport, LeaksReport};
 const ATTEMPTS: usize = 16;
 /// Less than the default grace, so that a file which nobody renews releases nothing.
 const OLDEST_LIST: Duration = Duration::from_secs(600);
+/// The times of files lag behind the clock by less than this.
+const FILE_TICK: Duration = Duration::from_millis(20);
 
 /// Shows what leaks, or hands over what lives on a node.
 ///
@@ -88,11 +90,14 @@ async fn hand_over(
         .map_err(|e| CliError::Usage(format!("{}: {e}", file.display())))?;
     let written = written(file);
     let age = written.and_then(|time| time.elapsed().ok());
+    let outdated = |when: &str| {
+        let file = file.display();
+        CliError::Usage(format!(
+            "{file} was written {when}, and lacks what has started since; write it anew before each call"
+        ))
+    };
     if let Some(age) = age.filter(|age| *age > OLDEST_LIST) {
-        let (file, age) = (file.display(), seconds(age.as_secs()));
-        return Err(CliError::Usage(format!(
-            "{file} was written {age} ago, and lacks what has started since; write it anew before each call"
-        )));
+        return Err(outdated(&format!("{} ago", seconds(age.as_secs()))));
     }
     let ips = addresses(&text);
     if ips.is_empty() && !text.contains("127.0.0.1") {
@@ -113,8 +118,12 @@ async fn hand_over(
             return Err(CliError::Missing(message));
         };
         let now = Timestamp::from(SystemTime::now());
-        let made = written.map_or(now, Timestamp::from);
-        LiveList::hand_over(&mut found, holder.as_ref(), ips.clone(), made, now);
+        // A time in the future is from before the clock was corrected.
+        let last = LiveList::handed_over(&found).filter(|last| *last <= now);
+        if written.is_some_and(|written| Some(Timestamp::from(written + FILE_TICK)) < last) {
+            return Err(outdated("before the last list was handed over"));
+        }
+        LiveList::hand_over(&mut found, holder.as_ref(), ips.clone(), now);
         match client.replace_as(&found).await {
             Ok(_) => return terminal.line(&format!("{count} addresses live on {node}")),
             Err(e) if e.code() == 409 => {}

@@ -102,3 +102,16 @@ async fn a_pool_over_another_one_is_refused() {
     let answer = server.post(&path("ippools"), &wide).await;
     assert!(answer.refused(422, "Invalid").contains("IPPool p has"));
 }
+
+#[tokio::test]
+async fn the_check_finds_an_overlap_that_another_server_has_let_in() {
+    let server = with_a_reservation().await;
+    server.delete(&path("ipreservations/r")).await;
+    let class = Object::from_value(class_in_the_pool()).unwrap();
+    server.store.create(class).await.unwrap();
+    let problems = server.get("/ipam/v1/usage").await.body["problems"].to_string();
+    assert!(
+        problems.contains("class c and a pool hand out the same addresses: IPPool p"),
+        "{problems}"
+    );
+}
