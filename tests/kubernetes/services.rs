@@ -529,6 +529,17 @@ async fn services_that_have_addresses_already_keep_them_when_the_ledger_takes_ov
         let said = String::from_utf8(said).unwrap();
         assert!(said.contains("takes an address past the ledger"), "{said}");
     }
+    let mut odd = site.get("service", "past");
+    odd["metadata"] =
+        json!({"name": "odd", "namespace": TEAM, "annotations": {"x": "x".repeat(260_000)}});
+    odd["spec"] = json!({"type": "LoadBalancer", "ports": [{"port": 80}], "externalIPs": [ips[0]]});
+    let (_, said) = site
+        .cluster
+        .send(&["create", "--dry-run=server", "--as=tenant"], &odd);
+    assert!(
+        said.contains("leave no room") && said.contains("spec.externalIPs takes"),
+        "{said}"
+    );
     // But not who replaces a Service by its copy, with the pins of the driver in it.
     let file = site.cluster.kubeconfig("copy.json");
     let right = site.get("service", "right");

@@ -44,6 +44,10 @@ pub const PINNED: &str = "association.drivers.local.sdn.cozystack.io/pinned";
 /// one-pin-an-address).
 pub const FENCE: &str = "association.drivers.local.sdn.cozystack.io/fence";
 
+/// Address annotation: the name of the claim through which its Service got it. It outlasts the claimRef, and tells a claim that
+/// is created again from another one that the Service is pointed to.
+const THROUGH: &str = "association.drivers.local.sdn.cozystack.io/claim";
+
 /// On each address that a Service has.
 pub const FINALIZER: &str = "association.drivers.local.sdn.cozystack.io/announced";
 

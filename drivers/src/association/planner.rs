@@ -20,7 +20,7 @@ use super::pins::{Annotation, POOL, Pin, unpin};
 use super::silence::{Silence, Step};
 use super::view::{Link, SERVICE, View, asked, remembered};
 use super::wanted::{Refusal, Wanted, asks, is_of, wanted};
-use super::{FENCE, FINALIZER, PINNED, condition};
+use super::{FENCE, FINALIZER, PINNED, THROUGH, condition};
 
 /// How long a refusal has to stand before the Service is told: a claim on its way from one Service to another, or one that
 /// is about to be bound, is no news.
@@ -294,6 +294,10 @@ impl Association {
         let had_finalizer = next.metadata.has_finalizer(FINALIZER);
         if !had_finalizer && !next.metadata.is_deleting() {
             next.metadata.add_finalizer(FINALIZER);
+            let claim = address.spec.claim_ref.as_ref();
+            next.metadata
+                .annotations
+                .extend(claim.map(|claim| (THROUGH.to_owned(), claim.name.clone())));
             writes.push(Write::update(next.clone()));
         }
         let meta = &service.metadata;
@@ -501,6 +505,7 @@ fn let_go(address: &IPAddress) -> Vec<Write> {
     let mut next = address.clone();
     if next.metadata.has_finalizer(FINALIZER) {
         next.metadata.remove_finalizer(FINALIZER);
+        next.metadata.annotations.remove(THROUGH);
         writes.push(Write::update(next.clone()));
     }
     if next.metadata.is_deleting() && next.metadata.finalizers.is_empty() {

@@ -8,10 +8,10 @@ use ipledger_core::api::{
 use ipledger_core::net::{Family, Ip};
 use ipledger_core::runtime::{Facts, Need};
 
-use super::CLAIM;
 use super::intruders::is_unfinished;
 use super::pins::Pin;
 use super::view::{Link, SERVICE, View, asked};
+use super::{CLAIM, THROUGH};
 
 /// What a Service is to have now.
 #[derive(Debug, Default)]
@@ -172,8 +172,8 @@ pub(super) fn wanted(
             Some(holder) if claim.as_ref().is_some_and(|c| c.metadata.uid == holder.uid) => {
                 unlisted.push(Arc::clone(address));
             }
-            // It was released meanwhile, for who comes after this Service.
-            None if claim.is_some() => {}
+            // It was released meanwhile, and the Service asks for another claim.
+            None if claim.is_some() && address.metadata.annotation(THROUGH) != Some(name) => {}
             _ => former.push(Arc::clone(address)),
         }
     }

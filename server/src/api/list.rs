@@ -23,6 +23,8 @@ use super::target::Target;
 
 /// Objects that are read from the store at once.
 const PAGE: usize = 500;
+/// The same for a tenant, who can fill a namespace with objects of 64 KiB and then read none of the answers.
+const TENANT_PAGE: usize = 16;
 
 pub(super) async fn answer(
     store: Arc<dyn Store>,
@@ -32,15 +34,17 @@ pub(super) async fn answer(
 ) -> Result<Response, ApiError> {
     let kind = target.kind;
     let limit = query.limit()?.unwrap_or(usize::MAX);
+    let is_tenant = target.caller.bounds().is_some() && target.namespace.is_some();
+    let page_size = if is_tenant { TENANT_PAGE } else { PAGE };
     let options = ListOptions {
         namespace: target.namespace,
         labels: query.labels()?,
         fields: query.fields(kind)?,
-        limit: Some(limit.min(PAGE)),
+        limit: Some(limit.min(page_size)),
         continue_token: query.text("continue").map(str::to_owned),
     };
     // For a selector, the whole kind may have to be read.
-    let is_long = limit > PAGE || !options.labels.is_empty() || !options.fields.is_empty();
+    let is_long = limit > page_size || !options.labels.is_empty() || !options.fields.is_empty();
     let turn = LongAnswer::new(match is_long {
         true => target.caller.long_answer().await?,
         false => None,
@@ -56,6 +60,7 @@ pub(super) async fn answer(
         options,
         form,
         limit,
+        page_size,
         sent: 0,
     };
     let mut first = list.opening();
@@ -119,6 +124,7 @@ struct List {
     options: ListOptions,
     form: Form,
     limit: usize,
+    page_size: usize,
     sent: usize,
 }
 
@@ -167,9 +173,9 @@ impl List {
             self.sent += 1;
         }
         // Who asks for a page gets one page of the store, however few objects of it can be read.
-        if page.continue_token.is_some() && self.limit > PAGE.max(self.sent) {
+        if page.continue_token.is_some() && self.limit > self.page_size.max(self.sent) {
             self.options.continue_token = page.continue_token;
-            self.options.limit = Some(PAGE.min(self.limit - self.sent));
+            self.options.limit = Some(self.page_size.min(self.limit - self.sent));
             return Ok(Rest::More);
         }
         let mut metadata = json!({"resourceVersion": page.revision});

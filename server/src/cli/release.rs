@@ -311,17 +311,6 @@ fn plan(
                 Step::Write(Box::new(next), text)
             };
         }
-        // The claimRef keeps the address on its Service when the claim is created again (rule kept-under-a-workload).
-        Holder::Gone if address.is_associated() => {
-            return match address.metadata.has_finalizer(range::FINALIZER) {
-                true => Step::Delete(freed(address, class)),
-                false => Step::Done(format!(
-                    "{}; run `ipledger release {}` when that has ended",
-                    standing(),
-                    address.spec.address
-                )),
-            };
-        }
         Holder::Gone | Holder::Awaited(_) | Holder::Parked(_) | Holder::Outside => {}
     }
     if is_not_on_offer(address, holder, class) {

@@ -156,6 +156,7 @@ async fn waiting_for(client: &Client, ip: Ip) -> Result<Option<(Key, String)>, C
         let class = claim.resolved_class();
         if claim.phase() == Some(ClaimPhase::Pending)
             && claim.spec.family.families().contains(&ip.family())
+            && ["", &ip.object_name()].contains(&claim.spec.address_name.as_str())
             && classes.iter().any(|usable| usable.metadata.name == class)
         {
             return Ok(Some((claim.key(), class.to_owned())));

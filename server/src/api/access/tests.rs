@@ -780,3 +780,31 @@ async fn only_an_admin_deletes_the_record_of_a_printer() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_list_of_a_tenant_is_read_in_small_pages_and_arrives_whole() {
+    let world = World::new().await;
+    let path = path_of(Kind::Service, "a");
+    for number in 0..40 {
+        let service = json!({"metadata": {"name": format!("s{number}")}});
+        world.ask("editor", "POST", &path, Some(&service)).await;
+    }
+    let request = Request::get(format!("{path}?limit=35"))
+        .header(
+            header::AUTHORIZATION,
+            format!("Bearer {}", world.tokens["editor"]),
+        )
+        .header(header::HOST, "ledger.example:7440");
+    let answer = world
+        .routes
+        .clone()
+        .oneshot(request.body(Body::empty()).unwrap());
+    let pieces = answer.await.unwrap().into_body().into_data_stream();
+    let pieces: Vec<_> = pieces.try_collect().await.unwrap();
+    let list: Value = serde_json::from_slice(&pieces.concat()).unwrap();
+    assert_eq!(
+        (pieces.len(), list["items"].as_array().unwrap().len()),
+        (3, 35)
+    );
+    assert!(list["metadata"]["continue"].is_string());
+}

@@ -42,6 +42,11 @@ spec:
         ' takes an address past the ledger; write an IPAddressClaim, and its name into the annotation local.sdn.cozystack.io/ip-address-claim'
       reason: Forbidden
     - expression: >-
+        object.spec.?type.orValue('') != 'LoadBalancer' ||
+        object.metadata.?annotations.orValue({}).map(key, size(key) + size(bytes(object.metadata.annotations[key]))).sum() < 250 * 1024
+      message: the annotations leave no room for the one that gives the Service its address; keep them below 250 KiB
+      reason: Forbidden
+    - expression: >-
         object.spec.?externalIPs.orValue([]).all(a, oldObject != null && a in oldObject.spec.?externalIPs.orValue([])) ||
         authorizer.group('local.sdn.cozystack.io').resource('ipaddresses').check('administer').allowed()
       message: spec.externalIPs takes an address past the ledger; write an IPAddressClaim, and a Service of type LoadBalancer
