@@ -1,7 +1,7 @@
 //! The connections of an HTTP server, as `axum::serve` has them, with TLS, and bounded: neither a stop nor anybody else waits for
 //! clients that have begun a request and do not go on, or do not read what they have asked for.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::{Pin, pin};
@@ -44,7 +44,8 @@ const HANDSHAKE: Duration = Duration::from_secs(10);
 const BUFFER: usize = 16 * 1024;
 /// More are not taken.
 const AT_ONCE: usize = 50_000;
-/// A TLS handshake can cost 70 kB before anybody is known. Beyond so many at once, the oldest one is cut off.
+/// A TLS handshake can cost 70 kB before anybody is known. Beyond so many at once, the oldest one of the
+/// machine that has most is cut off.
 const HANDSHAKES: usize = 512;
 /// How the answer begins to a client that does not.
 pub(crate) const HTTPS_WANTED: &str = "this server speaks HTTPS";
@@ -90,7 +91,7 @@ pub(crate) async fn serve(
             (socket, peer) = Listener::accept(&mut listener) => {
                 if connections.len() < AT_ONCE {
                     let routes = routes.of(peer.ip());
-                    let tls = tls.clone().map(|tls| (tls, handshakes.begin()));
+                    let tls = tls.clone().map(|tls| (tls, handshakes.begin(peer.ip())));
                     connections.spawn(connection(socket, peer, routes, tls, stop.clone()));
                 }
             }
@@ -102,19 +103,24 @@ pub(crate) async fn serve(
     while connections.join_next().await.is_some() {}
 }
 
-/// The handshakes that are not over, oldest first.
+/// The handshakes that are not over, by machine, oldest first.
 #[derive(Default)]
-struct Handshakes(VecDeque<oneshot::Sender<()>>);
+struct Handshakes(BTreeMap<IpAddr, VecDeque<oneshot::Sender<()>>>);
 
 impl Handshakes {
     /// Notes another one. The result is ready if that is to be cut off; drop it when the handshake is over.
-    fn begin(&mut self) -> oneshot::Receiver<()> {
-        self.0.retain(|handshake| !handshake.is_closed());
-        if self.0.len() >= HANDSHAKES {
-            self.0.pop_front();
+    fn begin(&mut self, from: IpAddr) -> oneshot::Receiver<()> {
+        self.0.retain(|_, open| {
+            open.retain(|handshake| !handshake.is_closed());
+            !open.is_empty()
+        });
+        if self.0.values().map(VecDeque::len).sum::<usize>() >= HANDSHAKES
+            && let Some(most) = self.0.values_mut().max_by_key(|open| open.len())
+        {
+            most.pop_front();
         }
         let (handshake, cut_off) = oneshot::channel();
-        self.0.push_back(handshake);
+        self.0.entry(from).or_default().push_back(handshake);
         cut_off
     }
 }
@@ -325,11 +331,14 @@ mod tests {
     #[test]
     fn the_oldest_handshake_makes_room_and_finished_ones_do_not_count() {
         let mut handshakes = Handshakes::default();
-        let mut oldest = handshakes.begin();
-        (0..2 * HANDSHAKES).for_each(|_| drop(handshakes.begin()));
+        let [busy, calm] = [1, 2].map(|last| IpAddr::from([192, 0, 2, last]));
+        let mut other = handshakes.begin(calm);
+        let mut oldest = handshakes.begin(busy);
+        (0..2 * HANDSHAKES).for_each(|_| drop(handshakes.begin(busy)));
         assert_eq!(oldest.try_recv(), Err(oneshot::error::TryRecvError::Empty));
-        let _stalled: Vec<_> = (0..HANDSHAKES).map(|_| handshakes.begin()).collect();
+        let _stalled: Vec<_> = (0..HANDSHAKES).map(|_| handshakes.begin(busy)).collect();
         assert_eq!(oldest.try_recv(), Err(oneshot::error::TryRecvError::Closed));
+        assert_eq!(other.try_recv(), Err(oneshot::error::TryRecvError::Empty));
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -159,6 +159,18 @@ pub struct LeaksReport {
     /// With the parameter `node`: why each other handle on that node is no leak.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub kept: BTreeMap<String, String>,
+    /// With the parameter `ip`: who holds that address. `kept` is then about its node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holder: Option<Workload>,
+}
+
+/// A workload on a node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Workload {
+    /// The node.
+    pub node: String,
+    /// The handle.
+    pub handle: String,
 }
 
 /// Addresses that no living workload has.
@@ -236,7 +248,8 @@ pub fn openapi() -> Value {
     let gives = schemas.subschema_for::<LeaksReport>();
     let mut leaks = operation("The addresses that no living workload has.", None, gives);
     leaks["parameters"] = json!([{"name": "node", "in": "query",
-        "description": "Also say why the other addresses of this node stay.", "schema": {"type": "string"}}]);
+        "description": "Also say why the other addresses of this node stay.", "schema": {"type": "string"}},
+        {"name": "ip", "in": "query", "description": "Also say who holds this address.", "schema": {"type": "string"}}]);
     let gives = schemas.subschema_for::<HistoryReport>();
     let mut history = operation("Who had an address before; not on Kubernetes.", None, gives);
     history["parameters"] = json!([{"name": "ip", "in": "query", "required": true,

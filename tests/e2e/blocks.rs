@@ -254,7 +254,7 @@ fn what_a_host_does_not_list_is_shown_as_nobodys() {
     };
     wait_for("it is known that nobody tells", is_silent);
     let list = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(list.path(), "Error: no such command\n").unwrap();
+    std::fs::write(list.path(), "dial tcp 127.0.0.1:2375: refused\n").unwrap();
     let hand_over = format!("gc --node n1 --valid-file {}", list.path().display());
     let said = site.run(&hand_over);
     assert!(

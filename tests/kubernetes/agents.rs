@@ -268,7 +268,14 @@ async fn an_agent_writes_what_belongs_to_its_node_alone(cluster: Cluster) {
         ("replace", with("lent", json!([])), false),
         ("replace", with("blocks", json!([])), false),
         ("replace", with("allocations", json!({})), false),
-        ("replace", with("freed", json!(["banana"])), false),
+        (
+            "replace",
+            with(
+                "lent",
+                json!([lent("n3"), {"ip": "127.0.0.1", "to": "n1", "uid": "u/2"}]),
+            ),
+            false,
+        ),
         ("replace", with("sequence", json!(0)), false),
         ("replace", with("sequence", json!(i64::MAX)), false),
         ("replace", owned, false),

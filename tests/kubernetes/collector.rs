@@ -169,6 +169,11 @@ async fn what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his
         code == 200 && leaks["leaks"] == json!([])
     });
     assert_eq!(held(&cluster, "n2").unwrap(), ["db", "machine", "vxlan"]);
+    let who = collector.prints(&["who", &web]);
+    assert!(
+        who.contains("web on node n1; it stays: a workload shows"),
+        "{who}"
+    );
 
     // The next pod of that name waits for a node, and has no address yet.
     delete(&cluster, &["node", "n2"]);

@@ -243,6 +243,13 @@ impl Component {
         self.server.ask("GET", path, None).unwrap()
     }
 
+    /// What a command prints that asks it.
+    pub(crate) fn prints(&self, words: &[&str]) -> String {
+        let output = self.server.cli(words);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
     pub(crate) fn kill(self) {
         self.server.kill();
     }

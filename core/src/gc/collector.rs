@@ -236,6 +236,15 @@ impl Collector {
         living.cloned().collect()
     }
 
+    /// The node and the handle that hold an address.
+    pub fn holder_of(&self, ip: Ip) -> Option<(String, String)> {
+        self.state().holders.iter().find_map(|(node, holder)| {
+            let mut all = holder.spec.allocations.iter();
+            let (handle, _) = all.find(|(_, held)| held.ips.contains(&ip))?;
+            Some((node.clone(), handle.clone()))
+        })
+    }
+
     /// The handles on a node that are no leaks, each with the reason.
     pub fn kept(&self, node: &str) -> BTreeMap<String, String> {
         let state = self.state();

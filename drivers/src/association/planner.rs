@@ -294,10 +294,18 @@ impl Association {
         let had_finalizer = next.metadata.has_finalizer(FINALIZER);
         if !had_finalizer && !next.metadata.is_deleting() {
             next.metadata.add_finalizer(FINALIZER);
-            let claim = address.spec.claim_ref.as_ref();
+        }
+        if let Some(claim) = address
+            .spec
+            .claim_ref
+            .as_ref()
+            .filter(|r| !r.uid.is_empty())
+        {
             next.metadata
                 .annotations
-                .extend(claim.map(|claim| (THROUGH.to_owned(), claim.name.clone())));
+                .insert(THROUGH.to_owned(), claim.name.clone());
+        }
+        if next.metadata != address.metadata {
             writes.push(Write::update(next.clone()));
         }
         let meta = &service.metadata;

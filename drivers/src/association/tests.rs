@@ -260,6 +260,8 @@ fn served(address: &mut IPAddress) -> Service {
         (PINNED.to_owned(), format!("{key}={ip}")),
     ];
     service.metadata.annotations.extend(pin);
+    let through = (super::THROUGH.to_owned(), "one".to_owned());
+    address.metadata.annotations.extend([through]);
     address.metadata.add_finalizer(super::FINALIZER);
     address.metadata.resource_version = Some(MADE);
     address.status.get_or_insert_default().associated_to = Some(WorkloadRef {

@@ -22,7 +22,7 @@ use crate::access::Caller;
 use crate::ipam::openapi;
 use crate::ipam::{
     AssignRequest, Assigned, AssignedAddress, BlockReport, LeakReport, LeaksReport, PoolReport,
-    ReleaseRequest, Released, UsageReport,
+    ReleaseRequest, Released, UsageReport, Workload,
 };
 
 /// So many nodes are named in one sentence.
@@ -362,13 +362,17 @@ async fn leaks(
         released_in_seconds: leak.left.map(|left| left.as_secs()),
         waits_for_list: leak.rule == Rule::NotListed,
     });
+    let asked = query.text("ip").map(ip).transpose()?;
+    let holder = asked.and_then(|ip| collector.holder_of(ip));
+    let node = holder
+        .as_ref()
+        .map(|(node, _)| node.as_str())
+        .or(query.text("node"));
     Ok(Json(LeaksReport {
         uptime_seconds: collector.uptime().as_secs(),
         leaks: leaks.collect(),
-        kept: query
-            .text("node")
-            .map(|node| collector.kept(node))
-            .unwrap_or_default(),
+        kept: node.map(|node| collector.kept(node)).unwrap_or_default(),
+        holder: holder.map(|(node, handle)| Workload { node, handle }),
     }))
 }
 

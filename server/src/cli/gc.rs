@@ -100,7 +100,12 @@ async fn hand_over(
         return Err(outdated(&format!("{} ago", seconds(age.as_secs()))));
     }
     let ips = addresses(&text);
-    if ips.is_empty() && !text.contains("127.0.0.1") {
+    // With a port it is rather part of an error message.
+    let has_loopback = text
+        .split("127.0.0.1")
+        .skip(1)
+        .any(|rest| !rest.starts_with(':'));
+    if ips.is_empty() && !has_loopback {
         // A host always has one. Releasing all because a command has failed would be wrong.
         let message = format!(
             "{} names no address; has the command that wrote it failed?",

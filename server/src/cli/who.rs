@@ -17,7 +17,7 @@ use super::output::{Terminal, plain_name};
 use super::ranges::{self, Listed};
 use super::table::{Row, Table};
 use super::target::Meant;
-use crate::ipam::{HistoryReport, HolderReport, LeaksReport};
+use crate::ipam::{HistoryReport, HolderReport, LeaksReport, Workload};
 use crate::tables::explained::reason_of_claim;
 
 /// Answers for an address, for a claim, or for both if the word names both.
@@ -43,7 +43,7 @@ pub(super) async fn run(
             let mut lines = address(client, *ip, now).await?;
             let claim = match claim(client, key, now).await {
                 // Whoever asks for an address need not see the claims of this namespace.
-                Err(e) if e.exit() == Exit::Unauthorised => None,
+                Err(e) if matches!(e.exit(), Exit::Unauthorised | Exit::NotFound) => None,
                 claim => claim?,
             };
             lines.extend(claim.into_iter().flatten());
@@ -56,7 +56,11 @@ pub(super) async fn run(
 async fn address(client: &Client, ip: Ip, now: Timestamp) -> Result<Vec<String>, CliError> {
     let key = Key::address(ip.object_name());
     let Some(address) = client.find_as::<IPAddressSpec>(&key).await? else {
-        let lines = assigned(client, |_, _, held| held == ip).await?;
+        let lines = match assigned(client, |_, _, held| held == ip).await {
+            // The collector of a cluster serves no objects.
+            Err(e) if e.exit() == Exit::NotFound => vec![by_collector(client, ip).await?],
+            lines => lines?,
+        };
         if !lines.is_empty() {
             return Ok(lines);
         }
@@ -77,6 +81,20 @@ async fn address(client: &Client, ip: Ip, now: Timestamp) -> Result<Vec<String>,
         .into_iter()
         .chain(advice(&address, &holder))
         .collect())
+}
+
+/// What a collector alone knows of an address.
+async fn by_collector(client: &Client, ip: Ip) -> Result<String, CliError> {
+    let report: LeaksReport = client
+        .look(&["ipam", "v1", "leaks"], &[("ip", ip.to_string())])
+        .await?;
+    let Some(Workload { node, handle }) = &report.holder else {
+        return Ok(format!("{ip} is assigned to no workload"));
+    };
+    let verdict = verdict(&report, node, handle).unwrap_or_default();
+    Ok(format!(
+        "{ip} is assigned to {handle} on node {node}{verdict}"
+    ))
 }
 
 /// Tells who had an address, one after the other.

@@ -41,7 +41,11 @@ async fn with_a_reservation() -> Server {
 async fn a_class_gets_no_reserved_address_that_a_workload_still_holds() {
     let server = with_a_reservation().await;
     let held = json!({"sequence": 1, "since": "2026-12-01T10:00:00Z", "ips": ["10.0.0.12"]});
-    let record = object("IPHolder", "n1", json!({"allocations": {"web": held}}));
+    let record = object(
+        "IPHolder",
+        "n1",
+        json!({"allocations": {"web": held}, "freed": ["127.0.0.1"]}),
+    );
     let record = Object::from_value(record).unwrap();
     server.store.create(record).await.unwrap();
     let answer = server.post(CLASSES, &class_in_the_pool()).await;
@@ -81,7 +85,7 @@ async fn a_block_is_not_moved_to_another_node() {
 async fn the_check_names_objects_that_another_server_has_let_in_and_that_cannot_be_used() {
     let server = Server::new();
     for (kind, spec) in [
-        ("IPHolder", json!({"freed": ["banana"]})),
+        ("IPHolder", json!({"lent": ["banana"]})),
         (
             "IPPool",
             json!({"cidr": "10.0.0.0/24", "nodeSelector": "a/b/c=d"}),

@@ -41,7 +41,12 @@ pub const BUGS: &[Bug] = &[
         name: "ShownElsewhere",
         what: "an address goes although a pod of another name or node shows it",
         caught_by: "a_pod_that_shows_only_one_of_its_addresses_keeps_both_and_gives_both_back",
-        places: &[place(JUDGE, "", "workloads.shows(*ip)", "false")],
+        places: &[place(
+            JUDGE,
+            "",
+            "workloads.showing(*ip).is_some()",
+            "false",
+        )],
     },
     Bug {
         name: "GraceOfStore",

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::api::{Definition, Extra, Kind, Resource, ResourceSpec, Timestamp};
 use crate::net::{Ip, IpRange};
@@ -26,7 +26,11 @@ pub struct IPHolderSpec {
     #[schemars(with = "Extra", extend("x-kubernetes-preserve-unknown-fields" = true))]
     pub allocations: BTreeMap<String, Allocation>,
     /// Free addresses that were held before, the one that is free longest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(
+        default,
+        deserialize_with = "readable",
+        skip_serializing_if = "Vec::is_empty"
+    )]
     #[schemars(with = "Vec<String>", length(max = 65_536), inner(length(max = 64)))]
     pub freed: Vec<Ip>,
     /// Released addresses that nobody else may have yet.
@@ -107,6 +111,15 @@ pub struct Lent {
     /// What tells it from an earlier loan.
     #[schemars(length(max = 128))]
     pub uid: String,
+}
+
+/// Leaves out what is no address. Borrowers write this list, too, and it is not worth an unreadable record.
+fn readable<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Ip>, D::Error> {
+    let texts = Vec::<String>::deserialize(from)?;
+    Ok(texts
+        .iter()
+        .filter_map(|text| Ip::parse(text).ok())
+        .collect())
 }
 
 impl HeldBlock {

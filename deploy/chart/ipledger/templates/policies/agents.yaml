@@ -41,7 +41,8 @@ spec:
         object.spec.?lent.orValue([]).filter(l, l.to != variables.node) ==
         oldObject.spec.?lent.orValue([]).filter(l, l.to != variables.node) &&
         object.spec.sequence - oldObject.spec.sequence in [0, 1] &&
-        object.spec.?freed.orValue([]).all(a, isIP(a)) && object.spec.?lent.orValue([]).all(l, isIP(l.ip)) &&
+        object.spec.?lent.orValue([]).all(l, l.to != variables.node || (isIP(l.ip) &&
+        oldObject.spec.?blocks.orValue([]).exists(b, b.cidr == l.ip || (isCIDR(b.cidr) && cidr(b.cidr).containsIP(ip(l.ip)))))) &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
   validations:
