@@ -14,8 +14,8 @@ use crate::event::Event;
 
 /// How many events are kept in memory.
 pub(crate) const MAX_EVENTS: usize = 4_096;
-/// How many bytes of bodies they may have.
-const MAX_BYTES: usize = 32 << 20;
+/// How many bytes of bodies they may have. Parsed, a body takes up to 13 times as much.
+const MAX_BYTES: usize = 4 << 20;
 
 /// Where the feed stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -30,6 +30,8 @@ pub struct OidcOptions {
 
 /// New keys are asked for no more often.
 const KEYS_EVERY: Duration = Duration::from_secs(30);
+/// Known keys are asked for again after this time, because the issuer may have withdrawn one.
+const KEYS_LAST: Duration = Duration::from_secs(300);
 /// The issuer answers within this time, or not at all.
 const ANSWER: Duration = Duration::from_secs(10);
 /// Signatures with a public key. A shared secret would be one that every program knows.
@@ -122,7 +124,6 @@ impl Issuer {
 
     /// The key of this ID. An issuer may have new ones at any time.
     async fn key(&self, id: &str) -> Result<DecodingKey, String> {
-        let known = self.known();
         let find = |set: &JwkSet| {
             let only = set
                 .keys
@@ -130,17 +131,26 @@ impl Issuer {
                 .filter(|_| id.is_empty() && set.keys.len() == 1);
             set.find(id).or(only).map(DecodingKey::from_jwk)
         };
-        if let Some(key) = find(&known.set) {
-            return key.map_err(|e| e.to_string());
+        let Keys { mut set, asked } = self.known();
+        let is_known = find(&set).is_some();
+        let pause = if is_known { KEYS_LAST } else { KEYS_EVERY };
+        if asked.is_none_or(|asked| asked.elapsed() >= pause) {
+            // Who comes meanwhile does not ask as well.
+            keep(&self.keys, Arc::clone(&set));
+            match self.renew().await {
+                Ok(new) => set = new,
+                Err(error) if is_known => {
+                    tracing::warn!(error, "the known keys of the issuer stay")
+                }
+                Err(error) => return Err(error),
+            }
         }
-        if known
-            .asked
-            .is_some_and(|asked| asked.elapsed() < KEYS_EVERY)
-        {
-            return Err(format!("its issuer has no key {id:?}"));
-        }
-        // Who comes meanwhile does not ask as well.
-        keep(&self.keys, known.set);
+        find(&set)
+            .ok_or_else(|| format!("its issuer has no key {id:?}"))?
+            .map_err(|e| e.to_string())
+    }
+
+    async fn renew(&self) -> Result<Arc<JwkSet>, String> {
         let (http, issuer, keys) = (
             self.http.clone(),
             self.options.issuer.clone(),
@@ -152,10 +162,7 @@ impl Issuer {
             keep(&keys, Arc::clone(&set));
             Ok::<_, String>(set)
         });
-        let set = asked.await.map_err(|e| e.to_string())??;
-        find(&set)
-            .ok_or_else(|| format!("its issuer has no key {id:?}"))?
-            .map_err(|e| e.to_string())
+        asked.await.map_err(|e| e.to_string())?
     }
 
     fn known(&self) -> Keys {
@@ -351,6 +358,14 @@ mod tests {
             let told = issuer.subject(&token).await;
             assert!(told.is_err(), "{told:?}: {token}");
         }
+
+        // A key that was known, and that the issuer does not list any more.
+        let mut earlier = JwkSet::clone(&issuer.known().set);
+        earlier.keys[0].common.key_id = Some("withdrawn".to_owned());
+        keep(&issuer.keys, Arc::new(earlier));
+        assert!(issuer.key("withdrawn").await.is_ok());
+        issuer.keys.lock().unwrap().asked = Instant::now().checked_sub(KEYS_LAST);
+        assert!(issuer.key("withdrawn").await.is_err());
     }
 
     #[test]
