@@ -4,10 +4,12 @@
 //!
 //! * [`kit`]: what every driver needs that hands out addresses.
 //! * [`range`]: carves addresses out of the ranges in a class's parameters.
+//! * [`provider`]: has a cloud or another IPAM reserve them.
 //! * [`association`]: gives the addresses of a claim to one Service at a time.
 
 pub mod association;
 pub mod kit;
+pub mod provider;
 pub mod range;
 #[cfg(test)]
 mod samples;

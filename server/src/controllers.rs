@@ -12,6 +12,8 @@ mod collector;
 mod history;
 mod namespaces;
 mod pools;
+#[cfg(feature = "kube")]
+mod provider_driver;
 mod range_driver;
 
 use std::convert::Infallible;
@@ -40,10 +42,12 @@ pub use history::HISTORY;
 pub use namespaces::NAMESPACES;
 pub(crate) use namespaces::{CONTENT, is_content};
 pub use pools::POOLS;
+#[cfg(feature = "kube")]
+pub(crate) use provider_driver::provider_driver;
 pub use range_driver::RANGE_DRIVER;
 
 /// A controller of this program. Each has its own file, and a place in the list `ALL`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct Component {
     /// Its name in logs and metrics.
     pub(crate) name: &'static str,
@@ -51,7 +55,13 @@ pub struct Component {
     #[cfg(feature = "kube")]
     pub(crate) field_manager: &'static str,
     /// Begins it anew, with an empty view.
-    begin: fn(&Beginning<'_>) -> Arc<dyn Working>,
+    begin: &'static (dyn Fn(&Beginning<'_>) -> Arc<dyn Working> + Sync),
+}
+
+impl std::fmt::Debug for Component {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name)
+    }
 }
 
 /// Those of a server that is a whole ledger.
@@ -120,13 +130,21 @@ impl Beginning<'_> {
 
     /// The controller that runs a reconciler.
     fn controller<R: Reconciler>(&self, reconciler: Arc<R>) -> Arc<dyn Working> {
+        self.controller_of(ControllerOptions::default().workers, reconciler)
+    }
+
+    /// The same with so many passes at once.
+    fn controller_of<R: Reconciler>(&self, workers: usize, reconciler: Arc<R>) -> Arc<dyn Working> {
         let controller = Controller::new(
             self.name,
             self.store(),
             reconciler,
             self.clock(),
             self.progress.clone(),
-            ControllerOptions::default(),
+            ControllerOptions {
+                workers,
+                ..ControllerOptions::default()
+            },
         );
         let stats = Arc::clone(&controller);
         let metrics = &self.on.metrics;

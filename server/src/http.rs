@@ -9,11 +9,15 @@ const CONNECT: Duration = Duration::from_secs(5);
 
 /// A client to be completed.
 pub(crate) fn builder() -> ClientBuilder {
+    // A ledger is never behind a proxy, whatever the environment says.
+    outward().no_proxy()
+}
+
+/// The same for a server that may be behind the proxy of the environment.
+pub(crate) fn outward() -> ClientBuilder {
     // The second time it is there already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    // A ledger is never behind a proxy, whatever the environment says.
     reqwest::Client::builder()
-        .no_proxy()
         .connect_timeout(CONNECT)
         .user_agent(concat!("ipledger/", env!("CARGO_PKG_VERSION")))
 }

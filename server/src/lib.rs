@@ -16,5 +16,7 @@ pub mod ledger;
 mod metrics;
 #[cfg(feature = "kube")]
 mod own_node;
+#[cfg(feature = "kube")]
+mod providers;
 pub mod serve;
 mod tables;

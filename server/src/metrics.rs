@@ -2,6 +2,7 @@
 
 mod capacity;
 mod leaks;
+mod provider;
 mod services;
 mod store;
 
@@ -12,6 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use ipledger_core::api::FamilyCapacity;
 use ipledger_core::gc::Collector;
 use ipledger_core::runtime::{ControllerStats, MeteredStore};
+use ipledger_drivers::provider::Inventory;
 
 use crate::ledger::Ledger;
 
@@ -40,6 +42,7 @@ struct AtWork {
     core_writes: Option<Read<u64>>,
     capacity: Option<Read<Capacity>>,
     refused_services: Option<Read<RefusedServices>>,
+    inventory: Option<Read<(Inventory, Option<f64>)>>,
     collector: Option<Arc<Collector>>,
     /// Those of controllers that no longer work.
     earlier_core_writes: u64,
@@ -159,6 +162,15 @@ impl Metrics {
         self.at_work().refused_services = Some(Box::new(refused));
     }
 
+    /// Where the reservations at a provider are read, with the hourly price of one.
+    #[cfg(feature = "kube")]
+    pub(crate) fn set_inventory(
+        &self,
+        read: impl Fn() -> (Inventory, Option<f64>) + Send + Sync + 'static,
+    ) {
+        self.at_work().inventory = Some(Box::new(read));
+    }
+
     pub(crate) fn set_collector(&self, collector: Arc<Collector>) {
         self.at_work().collector = Some(collector);
     }
@@ -260,6 +272,9 @@ impl Metrics {
         capacity::series(&mut text, &capacity.unwrap_or_default());
         let refused = self.at_work().refused_services.as_ref().map(|read| read());
         services::series(&mut text, &refused.unwrap_or_default());
+        if let Some((inventory, price)) = self.at_work().inventory.as_ref().map(|read| read()) {
+            provider::series(&mut text, &inventory, price);
+        }
         if let Some(collector) = self.collector() {
             leaks::series(&mut text, &collector);
         }

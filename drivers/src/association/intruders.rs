@@ -107,7 +107,7 @@ pub(super) fn is_odd(address: &IPAddress) -> bool {
 }
 
 /// Whether somebody has begun to associate the address, or its status was wiped.
-pub(super) fn is_unfinished(address: &IPAddress) -> bool {
+pub(crate) fn is_unfinished(address: &IPAddress) -> bool {
     address.metadata.has_finalizer(FINALIZER) && !address.is_associated()
 }
 

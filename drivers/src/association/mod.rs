@@ -13,6 +13,7 @@
 //! | in which order is an address given, moved and let go? | `planner.rs` |
 //! | who uses an address without a right to? | `intruders.rs` |
 //! | what if a load balancer does not do as it is told? | `silence.rs` |
+//! | how does a load balancer of AWS differ? | `nlb.rs` |
 //! | which addresses may MetalLB announce? | `metallb.rs` |
 //!
 //! # Guarantees
@@ -22,6 +23,7 @@
 
 mod intruders;
 pub mod metallb;
+mod nlb;
 mod pins;
 mod planner;
 mod silence;
@@ -30,9 +32,12 @@ mod tests;
 mod view;
 mod wanted;
 
+pub(crate) use intruders::is_unfinished;
 pub(crate) use pins::PARAMETER;
 pub use pins::Pin;
 pub use planner::Association;
+pub(crate) use view::associate;
+pub(crate) use wanted::is_of;
 
 /// On a Service: the claim of its namespace whose addresses it is to have.
 pub const CLAIM: &str = "local.sdn.cozystack.io/ip-address-claim";

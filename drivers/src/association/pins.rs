@@ -4,6 +4,9 @@ use ipledger_core::api::{IPAddressClass, Service};
 use ipledger_core::net::Ip;
 use serde_json::Value;
 
+use super::nlb;
+use crate::provider;
+
 /// The name of the pool that MetalLB has of us.
 pub(super) const POOL: &str = "ipledger";
 
@@ -38,7 +41,7 @@ pub struct Pin {
 
 impl Pin {
     /// Every load balancer that can be told.
-    pub const ALL: [Pin; 6] = [
+    pub const ALL: [Pin; 7] = [
         Pin {
             // A Service that asks for no address any more keeps the one that it has, unless it asks for a pool that
             // does not have that address.
@@ -49,8 +52,15 @@ impl Pin {
         Pin::of("kube-vip", "kube-vip.io/loadbalancerIPs", 2),
         Pin::of("purelb", "purelb.io/addresses", 2),
         Pin::of("openelb", "eip.openelb.kubesphere.io/v1alpha1", 1),
+        Pin::AWS,
         Pin::NONE,
     ];
+
+    /// A network load balancer of AWS.
+    pub const AWS: Pin = Pin {
+        release: Some((nlb::KEY, nlb::WAITING)),
+        ..Pin::of("aws", nlb::KEY, 1)
+    };
 
     /// Nobody is told: it is only recorded which Service has an address.
     pub const NONE: Pin = Pin {
@@ -84,7 +94,7 @@ impl Pin {
 
     /// What of a Service keeps its load balancer from giving it an address that is pinned, and what to do.
     pub fn obstacle(&self, service: &Service) -> Option<String> {
-        let (key, released) = self.release?;
+        let (key, released) = self.release.filter(|_| *self != Pin::AWS)?;
         if !service.spec.load_balancer_ip.is_empty() {
             let name = self.name;
             return Some(format!(
@@ -111,7 +121,7 @@ impl Pin {
         Pin::ALL.into_iter().find(reads)
     }
 
-    /// The one that a class chooses, or this one if it chooses none.
+    /// The one that a class chooses, or this one if it chooses none. Elastic IPs have a default of their own.
     ///
     /// # Errors
     /// The class names one that there is not.
@@ -119,7 +129,8 @@ impl Pin {
         let parameters = class.spec.parameters.as_ref();
         let chosen = parameters.map_or(Ok(None), Pin::of_parameters);
         let chosen = chosen.map_err(|e| format!("class {}, {e}", class.metadata.name))?;
-        Ok(chosen.unwrap_or(default))
+        let is_elastic = class.spec.provisioner == provider::AWS.name;
+        Ok(chosen.unwrap_or(if is_elastic { Pin::AWS } else { default }))
     }
 
     /// The one that the parameters of a class choose, if they choose one.
@@ -168,6 +179,8 @@ pub(super) fn unpin(service: &mut Service, ip: Ip) {
 pub(super) struct Annotation {
     pub(super) key: String,
     pub(super) value: String,
+    /// The IP, where the value is a provider's id for it.
+    pub(super) stands_for: Option<Ip>,
 }
 
 impl Annotation {
@@ -175,7 +188,14 @@ impl Annotation {
         Annotation {
             key: key.to_owned(),
             value,
+            stands_for: None,
         }
+    }
+
+    /// As [`PINNED`](super::PINNED) records it.
+    pub(super) fn record(&self) -> String {
+        let ip = self.stands_for.map(|ip| format!(" {ip}"));
+        format!("{}={}{}", self.key, self.value, ip.unwrap_or_default())
     }
 
     /// The one that the driver has written to this Service, if it is still there as it was written.
@@ -184,14 +204,19 @@ impl Annotation {
             .metadata
             .annotation(super::PINNED)?
             .split_once('=')?;
+        let (value, ip) = value.split_once(' ').unwrap_or((value, ""));
         let is_there = service.metadata.annotation(key) == Some(value);
-        is_there.then(|| Annotation::new(key, value.to_owned()))
+        is_there.then(|| Annotation {
+            stands_for: Ip::parse(ip).ok(),
+            ..Annotation::new(key, value.to_owned())
+        })
     }
 
     /// The addresses that it pins.
     pub(super) fn ips(&self) -> impl Iterator<Item = Ip> {
         let all = self.value.split(',');
         all.filter_map(|text| Ip::parse(text).ok())
+            .chain(self.stands_for)
     }
 }
 
@@ -232,7 +257,8 @@ mod tests {
         for (name, text) in expected {
             assert_eq!(told(name).as_deref(), text, "{name}");
         }
-        assert_eq!(Pin::ALL.len(), expected.len());
+        // That of AWS is told no IP.
+        assert_eq!(Pin::ALL.len(), expected.len() + 1);
     }
 
     #[test]

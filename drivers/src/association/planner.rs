@@ -20,7 +20,7 @@ use super::pins::{Annotation, POOL, Pin, unpin};
 use super::silence::{Silence, Step};
 use super::view::{Link, SERVICE, View, asked, remembered};
 use super::wanted::{Refusal, Wanted, asks, is_of, wanted};
-use super::{FENCE, FINALIZER, PINNED, THROUGH, condition};
+use super::{FENCE, FINALIZER, PINNED, THROUGH, condition, nlb};
 
 /// How long a refusal has to stand before the Service is told: a claim on its way from one Service to another, or one that
 /// is about to be bound, is no news.
@@ -134,7 +134,8 @@ impl Association {
             return Ok(Plan::default());
         }
         held.extend(self.wiped(&service, facts)?);
-        let mut wanted = wanted(&service, &held, self.default, &self.view, facts)?;
+        let wanted = wanted(&service, &held, self.default, &self.view, facts)?;
+        let mut wanted = nlb::keep(&service, &held, wanted);
         let step = self.silence.step(&service, &wanted, &self.view, at);
         let tells_again = step == Step::TellAgain;
         let mut plan = self.associate(&service, &held, &wanted, tells_again, facts, at)?;
@@ -191,10 +192,7 @@ impl Association {
         }
 
         let announces = |address: &IPAddress| service.ingress().any(|ip| Some(ip) == address.ip());
-        let mut pinned = match &wanted.pinned {
-            Some((pin, ips)) => pin.annotation(ips),
-            None => written.clone(),
-        };
+        let mut pinned = wanted.annotation(written.as_ref());
         let is_pinned = pinned.is_some();
         if !is_pinned {
             let announced = leaving.iter().find(|address| announces(address));
@@ -351,7 +349,7 @@ impl Association {
         let is_refused = matches!(&wanted.pinned, Some((_, ips)) if ips.is_empty());
         let is_kept_off = match service.ingress().next() {
             Some(_) => written.is_some(),
-            None => asks(service) && service.spec.type_ == "LoadBalancer",
+            None => asks(service) && service.spec.type_ == "LoadBalancer" && !nlb::exists(service),
         };
         let pin = match announced {
             Some(address) => self.pin_of(address, service, facts)?,
@@ -534,9 +532,9 @@ fn annotated(service: &Service, pinned: Option<&Annotation>) -> Service {
         annotations.remove(&written.key);
     }
     annotations.remove(PINNED);
-    if let Some(Annotation { key, value }) = pinned {
-        annotations.insert(PINNED.to_owned(), format!("{key}={value}"));
-        annotations.insert(key.clone(), value.clone());
+    if let Some(pinned) = pinned {
+        annotations.insert(PINNED.to_owned(), pinned.record());
+        annotations.insert(pinned.key.clone(), pinned.value.clone());
     }
     next
 }

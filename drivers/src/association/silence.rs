@@ -7,6 +7,7 @@ use std::time::Duration;
 use ipledger_core::api::{Key, Service};
 use ipledger_core::runtime::Moment;
 
+use super::pins::Pin;
 use super::view::{Link, View};
 use super::wanted::{Refusal, Wanted};
 
@@ -35,7 +36,11 @@ impl Silence {
         at: Moment,
     ) -> Step {
         let key = service.key();
-        let told = wanted.pinned.iter().filter(|(pin, _)| pin.key.is_some());
+        // A load balancer of AWS shows a host name, never the IP.
+        let told = wanted
+            .pinned
+            .iter()
+            .filter(|(pin, _)| pin.key.is_some() && *pin != Pin::AWS);
         let mut told =
             told.flat_map(|(pin, ips)| ips.iter().take(pin.most).map(move |ip| (pin, *ip)));
         let missing = told.find(|(_, ip)| service.ingress().all(|shown| shown != *ip));

@@ -49,7 +49,7 @@ pub(super) fn asked(service: &Service) -> Option<Key> {
 }
 
 /// The Service that has an address.
-pub(super) fn associate(address: &IPAddress) -> Option<Key> {
+pub(crate) fn associate(address: &IPAddress) -> Option<Key> {
     let workload = address.status.as_ref()?.associated_to.as_ref()?;
     (workload.kind == SERVICE).then(|| Key {
         kind: Kind::Service,

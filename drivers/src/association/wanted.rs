@@ -9,7 +9,8 @@ use ipledger_core::net::{Family, Ip};
 use ipledger_core::runtime::{Facts, Need};
 
 use super::intruders::is_unfinished;
-use super::pins::Pin;
+use super::nlb;
+use super::pins::{Annotation, Pin};
 use super::view::{Link, SERVICE, View, asked};
 use super::{CLAIM, THROUGH};
 
@@ -32,6 +33,15 @@ pub(super) struct Refusal {
 }
 
 impl Wanted {
+    /// What the load balancer is to be told, given what it was told before.
+    pub(super) fn annotation(&self, written: Option<&Annotation>) -> Option<Annotation> {
+        match &self.pinned {
+            Some((Pin::AWS, _)) => nlb::annotation(self.addresses.first()?),
+            Some((pin, ips)) => pin.annotation(ips),
+            None => written.cloned(),
+        }
+    }
+
     fn nothing(reason: &'static str, message: String) -> Wanted {
         Wanted {
             pinned: Some((Pin::NONE, Vec::new())),
@@ -57,7 +67,7 @@ impl Wanted {
 }
 
 /// Whether the address is associated to this very Service.
-pub(super) fn is_of(address: &IPAddress, service: &Service) -> bool {
+pub(crate) fn is_of(address: &IPAddress, service: &Service) -> bool {
     let workload = address
         .status
         .as_ref()
@@ -239,6 +249,7 @@ pub(super) fn wanted(
     let class = view.find::<IPAddressClassSpec>(&class, facts)?;
     let chosen = match class {
         Some(class) => Pin::of_class(&class, default),
+        None if own.iter().any(|a| nlb::allocation(a).is_some()) => Ok(Pin::AWS),
         // A class that is deleted changes nothing for who has an address of it.
         None => Ok(Pin::of_service(service).unwrap_or(match is_untold {
             true => Pin::NONE,
@@ -246,12 +257,19 @@ pub(super) fn wanted(
         })),
     };
     let pin = match chosen {
+        // The provider driver attaches the address, if the Service names a network interface.
+        Ok(Pin::AWS) if service.spec.type_ != "LoadBalancer" => Pin::NONE,
         Ok(pin) => pin,
         // What a Service has is not taken from it by a wrong word in a class.
         Err(message) => {
             return Ok(Wanted::unchanged(own, held, "InvalidParameters", message));
         }
     };
+    if pin == Pin::AWS
+        && let Some((reason, message)) = own.first().and_then(|a| nlb::obstacle(service, a))
+    {
+        return Ok(Wanted::unchanged(own, held, reason, message));
+    }
     if let Some(message) = pin.obstacle(service) {
         return Ok(Wanted::unchanged(own, held, "AsksForAnother", message));
     }

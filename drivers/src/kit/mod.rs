@@ -66,7 +66,7 @@ impl Writer {
     }
 
     /// Writes one part of an object if it is still as it was seen.
-    async fn update<S: ResourceSpec>(
+    pub(crate) async fn update<S: ResourceSpec>(
         &self,
         resource: &Resource<S>,
         part: Part,
@@ -105,6 +105,6 @@ pub(crate) fn ending(next: Next) -> Pass<Key> {
     }
 }
 
-fn revision_of<S: ResourceSpec>(resource: &Resource<S>) -> Option<(Kind, Revision)> {
+pub(crate) fn revision_of<S: ResourceSpec>(resource: &Resource<S>) -> Option<(Kind, Revision)> {
     resource.metadata.resource_version.map(|r| (S::KIND, r))
 }

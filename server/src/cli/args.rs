@@ -7,6 +7,8 @@ mod hammer;
 mod ipam;
 mod ledger;
 mod objects;
+#[cfg(feature = "kube")]
+pub(super) mod provider;
 mod user;
 
 use std::path::PathBuf;
@@ -215,6 +217,9 @@ pub(super) enum Command {
 #[cfg(feature = "kube")]
 #[derive(Debug, Subcommand)]
 pub(super) enum ImportFrom {
+    /// Adopt the elastic IPs that an AWS account has already; they are never released there
+    #[cfg(feature = "aws")]
+    Aws(Box<provider::ImportAwsArgs>),
     /// Give claims to the Services of a cluster that have addresses already; none gets another one
     Services {
         /// The class of the addresses [default: the default class]
@@ -238,6 +243,8 @@ pub(super) enum Driver {
     Range(ControllerArgs),
     /// Gives the addresses of claims to Services, one at a time
     Association(AssociationArgs),
+    #[command(flatten)]
+    Provider(Box<provider::ProviderDriver>),
 }
 
 #[derive(Debug, Subcommand)]

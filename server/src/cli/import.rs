@@ -9,6 +9,8 @@
 //! | how are servers kept away from a ledger in etcd? | `etcd.rs` |
 //! | how do addresses of Services get into the ledger of a cluster? | `services.rs` |
 
+#[cfg(feature = "aws")]
+pub(super) mod aws;
 mod check;
 #[cfg(feature = "etcd")]
 mod etcd;

@@ -49,6 +49,8 @@ mod output;
 #[cfg(feature = "etcd")]
 mod prefix;
 mod printed;
+#[cfg(feature = "kube")]
+mod provider;
 mod ranges;
 mod release;
 mod reserve;
@@ -232,6 +234,15 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
             let components = [ASSOCIATION, METALLB_POOL];
             controller::run(&components, args.controller, settings, terminal).await
         }
+        #[cfg(feature = "kube")]
+        Command::Driver {
+            which: args::Driver::Provider(which),
+        } => provider::run(*which, terminal).await,
+        #[cfg(feature = "aws")]
+        Command::Import {
+            from: Some(args::ImportFrom::Aws(args)),
+            ..
+        } => import::aws::run(*args, terminal).await,
         #[cfg(feature = "kube")]
         Command::Collector(args) => {
             controller::run(&[COLLECTOR, POOLS], args, Settings::default(), terminal).await

@@ -11,7 +11,7 @@ pub const ASSOCIATION: Component = Component {
     name: "association driver",
     #[cfg(feature = "kube")]
     field_manager: "ipledger-driver-association",
-    begin: |with| {
+    begin: &|with| {
         let driver = with.executor(Association::new(with.on.settings.pin));
         let services = Arc::clone(&driver);
         let refused = move || services.ask(Association::refused);
@@ -25,7 +25,7 @@ pub const ASSOCIATION: Component = Component {
 pub const METALLB_POOL: Component = Component {
     name: "metallb pool",
     field_manager: "ipledger-metallb-pool",
-    begin: |with| {
+    begin: &|with| {
         let settings = &with.on.settings;
         with.controller(with.executor(AddressPool::new(settings.pin, &settings.metallb)))
     },

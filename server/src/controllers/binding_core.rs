@@ -9,7 +9,7 @@ pub const BINDING_CORE: Component = Component {
     name: "binding core",
     #[cfg(feature = "kube")]
     field_manager: "ipledger-controller",
-    begin,
+    begin: &begin,
 };
 
 fn begin(with: &Beginning<'_>) -> Arc<dyn Working> {

@@ -9,7 +9,7 @@ pub const COLLECTOR: Component = Component {
     name: "collector",
     #[cfg(feature = "kube")]
     field_manager: "ipledger-collector",
-    begin,
+    begin: &begin,
 };
 
 fn begin(with: &Beginning<'_>) -> Arc<dyn Working> {

@@ -19,7 +19,7 @@ pub const HISTORY: Component = Component {
     name: "history",
     #[cfg(feature = "kube")]
     field_manager: "ipledger-history",
-    begin,
+    begin: &begin,
 };
 
 /// What happens within this time is written at once.

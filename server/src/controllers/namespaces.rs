@@ -16,7 +16,7 @@ pub const NAMESPACES: Component = Component {
     name: "namespaces",
     #[cfg(feature = "kube")]
     field_manager: "ipledger-namespaces",
-    begin,
+    begin: &begin,
 };
 
 /// Keeps a namespace that is being deleted until nothing is in it.

@@ -9,7 +9,7 @@ pub const POOLS: Component = Component {
     name: "pools",
     #[cfg(feature = "kube")]
     field_manager: "ipledger-pools",
-    begin,
+    begin: &begin,
 };
 
 fn begin(with: &Beginning<'_>) -> Arc<dyn Working> {

@@ -9,7 +9,7 @@ pub const RANGE_DRIVER: Component = Component {
     name: "range driver",
     #[cfg(feature = "kube")]
     field_manager: "ipledger-driver-range",
-    begin,
+    begin: &begin,
 };
 
 fn begin(with: &Beginning<'_>) -> Arc<dyn Working> {

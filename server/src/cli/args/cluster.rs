@@ -84,7 +84,7 @@ fn lease_duration(text: &str) -> Result<Duration, String> {
 /// An association driver.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AssociationArgs {
-    /// The load balancer of classes that name none in their parameter `pin`: metallb, cilium, kube-vip, purelb, openelb or none
+    /// The load balancer of classes that name none in their parameter `pin`: metallb, cilium, kube-vip, purelb, openelb, aws or none
     #[arg(long, value_name = "NAME", value_parser = Pin::named)]
     pub(in crate::cli) pin: Pin,
     /// Where MetalLB is configured

@@ -1,0 +1,135 @@
+//! The periodic look at the provider, and the sweep of reservations that nothing records (rule orphans-are-swept).
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use ipledger_core::api::{IPAddressClaimSpec, IPAddressSpec, Key, Kind};
+use ipledger_core::runtime::Next;
+use ipledger_core::store::{ReadAt, StoreError, StoreExt};
+
+use super::driver::{Stop, Turn};
+use super::intent::Intent;
+use super::pace::Scope;
+use super::{Failure, ProviderDriver, Reservation};
+
+impl ProviderDriver {
+    /// Takes in a survey, and returns the reservations of this cluster that have been unrecorded for the whole grace.
+    fn overdue(
+        &self,
+        ids: &[String],
+        mut answer: Vec<Reservation>,
+        now: Duration,
+    ) -> Vec<Reservation> {
+        let mut view = self.view();
+        view.sight(ids, &answer, now);
+        let recorded = view.recorded();
+        view.sightings.retain(|id, _| recorded.contains(id));
+        answer.retain(|one| {
+            one.cluster() == Some(&self.options.cluster) && !recorded.contains(&one.id)
+        });
+        let unrecorded: BTreeSet<&String> = answer.iter().map(|one| &one.id).collect();
+        view.unrecorded.retain(|id, _| unrecorded.contains(id));
+        answer.retain(|one| {
+            let since = view.unrecorded.entry(one.id.clone()).or_insert(now);
+            now.saturating_sub(*since) >= self.options.grace
+        });
+        answer
+    }
+
+    /// Why an unrecorded reservation must stay, if it must.
+    async fn reason_to_keep(
+        &self,
+        found: &Reservation,
+    ) -> Result<Option<&'static str>, StoreError> {
+        let owner = found.owner.clone().unwrap_or_default();
+        if found.attachment.is_some() {
+            return Ok(Some("something uses it"));
+        }
+        // The claim first: its note goes only after the address has come.
+        self.catch_up(Kind::IPAddressClaim).await?;
+        let claim = self
+            .view()
+            .all::<IPAddressClaimSpec>()
+            .find(|claim| claim.uid() == owner.claim_uid);
+        if claim.is_none() && !self.view().class_uids.contains(&owner.class_uid) {
+            return Ok(Some(
+                "this ledger knows neither its claim nor its class, so another one with the same cluster id may hold it; \
+                 adopt it, or release it at the provider",
+            ));
+        }
+        let Some(ip) = found.ip() else {
+            return Ok(None);
+        };
+        if let Some(claim) = claim {
+            let wants = self
+                .wanted(&claim)
+                .filter(|want| want.families.each().contains(&ip.family()));
+            let class = wants.and_then(|want| self.view().class(&want.class));
+            if Intent::of(self.driver, &claim).is_some()
+                || class.is_some_and(|class| class.uid() == owner.class_uid)
+            {
+                return Ok(Some("its claim may still take it"));
+            }
+        }
+        let key = Key::address(ip.object_name());
+        let object = self
+            .store
+            .find::<IPAddressSpec>(&key, ReadAt::Latest)
+            .await?;
+        Ok(object.map(|_| "the ledger has an address with its IP"))
+    }
+}
+
+impl Turn<'_> {
+    pub(super) async fn survey(&mut self) -> Result<Next, Stop> {
+        let on = self.on;
+        self.prune();
+        self.wake = on.view().keys();
+        let ids = Vec::from_iter(on.view().recorded());
+        let survey = on.provider.survey(&on.options.cluster, &ids);
+        let mut answer = self.call(&Scope::Survey, survey).await?;
+        answer.retain(|one| !self.memory.released.contains_key(&one.id));
+        for found in on.overdue(&ids, answer, self.now()) {
+            let (id, address) = (&found.id, &found.address);
+            match on.reason_to_keep(&found).await {
+                // A failure is logged and counted, and a later survey tries again.
+                Ok(None) => drop(self.release_orphan(id).await),
+                Ok(Some(reason)) => {
+                    tracing::warn!(id, address, "an unrecorded reservation is kept: {reason}");
+                    on.view().unrecorded.insert(id.clone(), self.now());
+                }
+                Err(error) => {
+                    tracing::warn!(id, address, "an unrecorded reservation is kept: {error}")
+                }
+            }
+        }
+        Ok(Next::After(on.options.interval))
+    }
+
+    pub(super) async fn release_orphan(&mut self, id: &str) -> Result<(), Stop> {
+        let provider = &self.on.provider;
+        let release = async {
+            match provider.release(id).await {
+                Err(e) if e.failure == Failure::NotFound => Ok(()),
+                outcome => outcome,
+            }
+        };
+        self.call(&Scope::Release(id.to_owned()), release).await?;
+        self.released(id);
+        Ok(())
+    }
+
+    /// Forgets what the provider shows by now, and what is about objects that are gone.
+    fn prune(&mut self) {
+        let (now, view) = (self.now(), self.on.view());
+        let is_recent = |at: Duration| now.saturating_sub(at) < self.on.options.delay;
+        self.memory.pace.prune(now);
+        self.memory.released.retain(|_, at| is_recent(*at));
+        self.memory
+            .attempts
+            .retain(|_, attempt| is_recent(attempt.at));
+        self.memory
+            .doubts
+            .retain(|key, _| view.get::<IPAddressClaimSpec>(key).is_some());
+    }
+}
