@@ -120,10 +120,54 @@ drivers:
         whenUnsatisfiable: ScheduleAnyway
         matchLabelKeys: [pod-template-hash]
     priorityClassName: ""
+  # Hands out the addresses of AWS, Nautobot or NetBox (see docs/providers.md).
+  provider:
+    enabled: false
+    replicas: 2
+    leaderElection:
+      leaseDuration: 15s
+    args: []
+    resources:
+      requests:
+        cpu: 100m
+        memory: 128Mi
+      limits:
+        memory: 1Gi
+    serviceAccount:
+      annotations: {}
+    podAnnotations: {}
+    podLabels: {}
+    nodeSelector: {}
+    tolerations: []
+    affinity: {}
+    topologySpreadConstraints:
+      - topologyKey: kubernetes.io/hostname
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        matchLabelKeys: [pod-template-hash]
+    priorityClassName: ""
+
+# Who reserves addresses, for the provider driver.
+provider:
+  # aws, nautobot or netbox.
+  kind: aws
+  # Tags what this cluster reserves. Required, different for each cluster at one provider, and never changed.
+  clusterId: ""
+  # Of AWS.
+  region: ""
+  # Of Nautobot or NetBox. For AWS, an endpoint instead of the usual one.
+  url: ""
+  # A Secret with the key `token` for Nautobot or NetBox. For AWS without an IAM role, one with AWS_ACCESS_KEY_ID and
+  # AWS_SECRET_ACCESS_KEY.
+  secret: ""
+  # A ConfigMap whose key `ca.crt` is trusted instead of the public certificate authorities.
+  caConfigMap: ""
+  # What one address costs an hour, for the metric of what idle ones cost.
+  hourlyPrice: ""
 
 # What announces the addresses of Services, for the association driver.
 loadBalancer:
-  # metallb, cilium, kube-vip, purelb, openelb or none. A class chooses another one with its parameter `pin`.
+  # metallb, cilium, kube-vip, purelb, openelb, aws or none. A class chooses another one with its parameter `pin`.
   pin: metallb
   metallbNamespace: metallb-system
   # L2 or BGP has MetalLB announce the addresses of the ledger; nothing if you have an advertisement for the pool `ipledger`.

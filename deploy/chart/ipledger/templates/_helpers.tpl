@@ -131,7 +131,8 @@ securityContext:
     drop: [ALL]
 {{- end -}}
 
-{{/* One component: account, deployment, service, budget. `command` is what the program is to be. */}}
+{{/* One component: account, deployment, service, budget. `command` is what the program is to be; `container` and
+`volumes` are what it has beyond the others. */}}
 {{- define "ipledger.component" -}}
 {{- $root := .root -}}
 {{- $values := .values -}}
@@ -160,8 +161,15 @@ spec:
       {{- end }}
     spec:
       {{- include "ipledger.pod" . | nindent 6 }}
+      {{- with .volumes }}
+      volumes:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: ipledger
+          {{- with .container }}
+          {{- toYaml . | nindent 10 }}
+          {{- end }}
           {{- include "ipledger.container" . | nindent 10 }}
           args:
             {{- range .command }}

@@ -28,8 +28,9 @@ spec:
 {{- $core := printf "namespace=%q,service=%q" $.Release.Namespace (include "ipledger.name" (dict "root" $ "component" "core")) }}
 {{- $range := printf "namespace=%q,service=%q" $.Release.Namespace (include "ipledger.name" (dict "root" $ "component" "range")) }}
 {{- $collector := printf "namespace=%q,service=%q" $.Release.Namespace (include "ipledger.name" (dict "root" $ "component" "collector")) }}
+{{- $provider := printf "namespace=%q,service=%q" $.Release.Namespace (include "ipledger.name" (dict "root" $ "component" "provider")) }}
 {{- $collects := and $.Values.agent.enabled $.Values.collector.enabled }}
-{{- $all := printf "namespace=%q,service=~\"%s-(core|range|collector)\"" $.Release.Namespace $name }}
+{{- $all := printf "namespace=%q,service=~\"%s-(core|range|collector|provider)\"" $.Release.Namespace $name }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -53,6 +54,7 @@ spec:
         {{- if $.Values.core.enabled }}{{ $_ := set $works "binding_core" $core }}{{ end }}
         {{- if $.Values.drivers.range.enabled }}{{ $_ := set $works "range_driver" $range }}{{ end }}
         {{- if $collects }}{{ $_ := set $works "collector" $collector }}{{ end }}
+        {{- if $.Values.drivers.provider.enabled }}{{ $_ := set $works "provider_driver" $provider }}{{ end }}
         {{- range $controller, $series := $works }}
         - alert: IpledgerNobodyWorks
           # A controller is told of where it works, and nowhere else.
@@ -89,6 +91,24 @@ spec:
           annotations:
             summary: Workloads with addresses of {{ "{{ $labels.ippool }}" }} end again and again without giving them back
             description: The collector releases them, after a while. Look at what starts and ends workloads on the nodes that the metric names.
+        {{- end }}
+        {{- if $.Values.drivers.provider.enabled }}
+        - alert: IpledgerReservationsNotReleased
+          expr: ipledger_provider_unreleased{ {{- $provider -}} } > 0 or ipledger_provider_unrecorded{ {{- $provider -}} } > 0
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: The provider holds addresses that the ledger does not want
+            description: They may cost money. The driver's log and the condition ReleaseFailed of the addresses say why they stay.
+        - alert: IpledgerReservationsMissing
+          expr: ipledger_provider_missing{ {{- $provider -}} } > 0
+          for: 10m
+          labels:
+            severity: critical
+          annotations:
+            summary: The provider no longer has addresses of class {{ "{{ $labels.class }}" }}
+            description: Somebody else may get these IPs, so take them out of DNS. The condition Reserved of the addresses says more.
         {{- end }}
 {{- end }}
 {{- end }}

@@ -27,6 +27,9 @@ spec:
     - name: pins
       expression: >-
         object.metadata.?annotations.orValue({}).filter(key, (key in {{ $keys | toJson | replace "\"" "'" }} ||
+        {{- if and .Values.drivers.provider.enabled (eq .Values.provider.kind "aws") }}
+        (key == 'service.beta.kubernetes.io/aws-load-balancer-eip-allocations' && object.metadata.annotations[key] != 'waiting-for-ipledger') ||
+        {{- end }}
         (key in ['metallb.io/address-pool', 'metallb.universe.tf/address-pool'] && object.metadata.annotations[key] == 'ipledger')) &&
         (oldObject == null || oldObject.metadata.?annotations[?key].orValue('') != object.metadata.annotations[key]))
     - name: asksForIP

@@ -1,9 +1,18 @@
 {{- $api := "admissionregistration.k8s.io/v1" }}
-{{- if and .Values.policies.install .Values.drivers.association.enabled (eq .Values.loadBalancer.pin "metallb") (.Capabilities.APIVersions.Has (print $api "/MutatingAdmissionPolicy")) }}
+{{- if and .Values.policies.install .Values.drivers.association.enabled (has .Values.loadBalancer.pin (list "metallb" "aws")) (.Capabilities.APIVersions.Has (print $api "/MutatingAdmissionPolicy")) }}
 {{- $this := dict "root" . "component" "policies" }}
 {{- $pinned := "'association.drivers.local.sdn.cozystack.io/pinned'" }}
 {{- $driver := printf "system:serviceaccount:%s:%s" .Release.Namespace (include "ipledger.name" (dict "root" . "component" "association")) }}
 {{- $name := include "ipledger.policyName" (dict "root" . "policy" "waiting") }}
+{{- $key := "metallb.io/address-pool" }}
+{{- $value := "none-after-ipledger" }}
+{{- $own := "['metallb.io/loadBalancerIPs', 'metallb.io/address-pool', 'metallb.universe.tf/address-pool']" }}
+{{- /* A load balancer of AWS would be created without its address, and cannot get it later. */}}
+{{- if eq .Values.loadBalancer.pin "aws" }}
+{{- $key = "service.beta.kubernetes.io/aws-load-balancer-eip-allocations" }}
+{{- $value = "waiting-for-ipledger" }}
+{{- $own = printf "['%s']" $key }}
+{{- end }}
 # MetalLB may have pools for every Service, and would be quicker than the association driver. So a Service that asks for a
 # claim begins as one that the driver keeps MetalLB from. An API server that does not know this kind of policy has it later,
 # from the driver.
@@ -36,7 +45,7 @@ spec:
       expression: >-
         {{ $pinned }} in object.metadata.annotations
         ? oldObject == null && object.metadata.annotations[{{ $pinned }}].split('=')[0] in object.metadata.annotations
-        : ['metallb.io/loadBalancerIPs', 'metallb.io/address-pool', 'metallb.universe.tf/address-pool'].all(key,
+        : {{ $own }}.all(key,
         !(key in object.metadata.annotations))
   mutations:
     - patchType: JSONPatch
@@ -46,10 +55,10 @@ spec:
             ? [JSONPatch{op: 'remove', path: '/metadata/annotations/' +
                 jsonpatch.escapeKey(object.metadata.annotations[{{ $pinned }}].split('=')[0])}]
             : []) + [
-            JSONPatch{op: 'add', path: '/metadata/annotations/' + jsonpatch.escapeKey('metallb.io/address-pool'),
-              value: 'none-after-ipledger'},
+            JSONPatch{op: 'add', path: '/metadata/annotations/' + jsonpatch.escapeKey('{{ $key }}'),
+              value: '{{ $value }}'},
             JSONPatch{op: 'add', path: '/metadata/annotations/' + jsonpatch.escapeKey({{ $pinned }}),
-              value: 'metallb.io/address-pool=none-after-ipledger'}
+              value: '{{ $key }}={{ $value }}'}
           ]
 ---
 apiVersion: {{ $api }}
