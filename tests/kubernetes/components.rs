@@ -20,6 +20,7 @@ pub(crate) enum Name {
     Range,
     Collector,
     Association,
+    Provider,
 }
 
 impl Name {
@@ -30,6 +31,7 @@ impl Name {
             Name::Range => "range",
             Name::Collector => "collector",
             Name::Association => "association",
+            Name::Provider => "provider",
         }
     }
 
@@ -44,6 +46,7 @@ impl Name {
             Name::Range => "drivers.range",
             Name::Collector => "collector",
             Name::Association => "drivers.association",
+            Name::Provider => "drivers.provider",
         }
     }
 }
@@ -74,6 +77,24 @@ pub(crate) struct Pod {
 
 impl Pod {
     pub(crate) fn of(cluster: &Cluster, name: Name, election: Election) -> Pod {
+        Pod::with_values(cluster, name, election, &[])
+    }
+
+    /// Adds what a Secret would add to the environment.
+    pub(crate) fn with_variables(mut self, variables: &[(&str, &str)]) -> Pod {
+        let owned = variables
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        self.environment.extend(owned);
+        self
+    }
+
+    pub(crate) fn with_values(
+        cluster: &Cluster,
+        name: Name,
+        election: Election,
+        more: &[&str],
+    ) -> Pod {
         let values = name.values();
         let values = match election {
             Election::Lease(duration) => {
@@ -86,6 +107,7 @@ impl Pod {
             "agent.enabled=true",
             "drivers.association.enabled=true",
         ];
+        let values = [&values, more].concat();
         let deployment = chart::rendered(cluster, "Deployment", name.text(), &values);
         let spec = &deployment["spec"]["template"]["spec"];
         let account = spec["serviceAccountName"].as_str().unwrap();

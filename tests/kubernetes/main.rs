@@ -16,6 +16,7 @@ mod components;
 mod controllers;
 mod definitions;
 mod deployed;
+mod elastic;
 mod events;
 mod golden;
 mod installation;
@@ -81,12 +82,12 @@ pub(crate) use cases;
 
 fn main() {
     let arguments = Arguments::from_args();
-    let built = ["etcd", "kubernetes", "helm", "driver", "metallb"]
+    let built = ["etcd", "kubernetes", "helm", "driver", "metallb", "moto"]
         .map(|tool| ipledger_tests::tools::folder(tool).is_some());
-    let built = built == [true; 5];
+    let built = built == [true; 6];
     if !built {
         eprintln!(
-            "the cases are skipped, build the servers: tests/tools/build etcd kubernetes helm driver metallb"
+            "the cases are skipped, build the servers: tests/tools/build etcd kubernetes helm driver metallb moto"
         );
     }
     let cluster = Arc::new(OnceLock::new());
@@ -156,6 +157,7 @@ fn main() {
         race::cases(),
         roles::cases(),
         services::cases(),
+        elastic::cases(),
         values::cases(),
     ];
     let alone = alone.concat();

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 mod table;
 
-use table::{Row, of_agent, of_all, of_component, of_load_balancer};
+use table::{Row, of_agent, of_all, of_component, of_load_balancer, of_provider};
 
 use crate::cases;
 use crate::chart::{CHART, RELEASE, SYSTEM, helm};
@@ -63,6 +63,7 @@ async fn every_value_does_what_it_is_for(cluster: Cluster) {
         rows.extend(of_component(values, name, 0).into_iter().take(OF_ITS_OWN));
     }
     rows.extend(of_load_balancer());
+    rows.extend(of_provider());
     let schema = Path::new(CHART).join("values.schema.json");
     let schema: Value = serde_json::from_slice(&std::fs::read(schema).unwrap()).unwrap();
     let mut names = Vec::new();
@@ -74,6 +75,7 @@ async fn every_value_does_what_it_is_for(cluster: Cluster) {
             "core.",
             "drivers.range.",
             "drivers.association.",
+            "drivers.provider.",
             "collector.",
         ];
         let own = components.iter().find_map(|of| name.strip_prefix(of));

@@ -122,23 +122,35 @@ fn connect(address: &str) -> Result<TcpStream, String> {
 }
 
 fn exchange(
-    mut socket: impl Read + Write,
+    socket: impl Read + Write,
     address: &str,
     headers: &str,
     method: &str,
     path: &str,
     body: Option<&Value>,
 ) -> Result<(u16, String), String> {
-    let fail = |e: std::io::Error| e.to_string();
     let kind = match (method, body) {
         ("PATCH", Some(Value::Array(_))) => "application/json-patch+json",
         ("PATCH", _) => "application/merge-patch+json",
         _ => "application/json",
     };
     let body = body.map(Value::to_string).unwrap_or_default();
+    let headers = format!("{headers}Content-Type: {kind}\r\n");
+    send(socket, address, &headers, method, path, &body)
+}
+
+pub(crate) fn send(
+    mut socket: impl Read + Write,
+    address: &str,
+    headers: &str,
+    method: &str,
+    path: &str,
+    body: &str,
+) -> Result<(u16, String), String> {
+    let fail = |e: std::io::Error| e.to_string();
     let request = format!(
         "{method} {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n{headers}\
-         Content-Type: {kind}\r\nContent-Length: {}\r\n\r\n{body}",
+         Content-Length: {}\r\n\r\n{body}",
         body.len()
     );
     socket.write_all(request.as_bytes()).map_err(fail)?;

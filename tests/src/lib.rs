@@ -12,10 +12,14 @@ pub mod kine;
 pub mod kubernetes;
 #[cfg(feature = "etcd")]
 pub mod load;
+#[cfg(feature = "kube")]
+pub mod moto;
 pub mod objects;
 #[cfg(feature = "etcd")]
 pub mod process;
 pub mod program;
+#[cfg(feature = "kube")]
+pub mod python;
 pub mod random;
 pub mod relay;
 #[cfg(feature = "etcd")]

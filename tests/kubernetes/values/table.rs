@@ -445,3 +445,58 @@ pub(super) fn of_all() -> Vec<Row> {
         ),
     ]
 }
+
+pub(super) fn of_provider() -> Vec<Row> {
+    let driver = format!("Deployment/{RELEASE}-provider");
+    let in_pod = |kind: &str, value: &str, set: &str, field: &str, is: &str| {
+        let field = format!("/spec/template/spec/{field}");
+        let mut row = row(
+            &format!("provider.{value}"),
+            json!(set),
+            &driver,
+            &field,
+            json!(is),
+        );
+        let needed = [
+            ("kind", kind),
+            ("clusterId", "one"),
+            ("url", "https://a.example"),
+            ("secret", "keys"),
+        ];
+        let others = needed.into_iter().filter(|(name, _)| *name != value);
+        row.values
+            .extend(others.map(|(name, set)| (format!("provider.{name}"), json!(set))));
+        row.values
+            .push(("drivers.provider.enabled".to_owned(), json!(true)));
+        row
+    };
+    let argument = |i: usize| format!("containers/0/args/{i}");
+    vec![
+        in_pod("", "kind", "netbox", &argument(1), "netbox"),
+        in_pod("aws", "clusterId", "two", &argument(2), "--cluster-id=two"),
+        in_pod("aws", "region", "r-1", &argument(3), "--region=r-1"),
+        in_pod(
+            "aws",
+            "hourlyPrice",
+            "0.5",
+            &argument(3),
+            "--hourly-price=0.5",
+        ),
+        in_pod(
+            "nautobot",
+            "url",
+            "http://b",
+            &argument(3),
+            "--url=http://b",
+        ),
+        in_pod(
+            "aws",
+            "secret",
+            "s",
+            "containers/0/envFrom/0/secretRef/name",
+            "s",
+        ),
+        in_pod("netbox", "secret", "s", "volumes/0/secret/secretName", "s"),
+        in_pod("aws", "caConfigMap", "c", "volumes/0/configMap/name", "c"),
+    ]
+}

@@ -1,0 +1,72 @@
+//! Reservations that were there before the ledger.
+
+use ipledger_core::api::Kind::IPAddress;
+
+use crate::site::{QUICK, Site, account, credentials, let_sweeps_pass, name_of};
+use crate::sweep::orphan;
+
+#[test]
+fn an_adoption_with_a_wrong_id_or_ip_is_lost_or_in_conflict_and_harms_nobody() {
+    let (aws, site) = (account(), Site::for_aws());
+    let _driver = site.drive_aws(&aws, QUICK);
+    let (held, id) = site.obtain("web", "drop");
+    for (id, ip, phase) in [
+        ("eipalloc-0", "192.0.2.1", "Lost"),
+        ("*", "192.0.2.2", "Lost"),
+        (&id, "192.0.2.3", "Conflict"),
+    ] {
+        let address = site.adopt(id, ip, "drop");
+        site.until_phase(IPAddress, &address, phase);
+        site.delete(IPAddress, &address);
+        site.until_gone(&address);
+    }
+    assert!(aws.calls("ReleaseAddress").is_empty());
+    site.give_up("web", &held);
+    assert!(aws.ids().is_empty());
+}
+
+#[test]
+fn an_import_has_a_dry_run_and_what_it_adopts_is_never_released() {
+    let (aws, site) = (account(), Site::for_aws());
+    let [(free, free_ip), (used, used_ip)] = [aws.allocate(), aws.allocate()];
+    let interface = aws.interface("nobody");
+    aws.act(&format!(
+        "AssociateAddress&AllocationId={used}&NetworkInterfaceId={interface}"
+    ));
+    let tagged = orphan(&aws, &site);
+    let import = |flags: &str| {
+        site.run(
+            &credentials(),
+            &format!("import aws --endpoint-url {} {flags}", aws.url),
+        )
+    };
+    assert_eq!(import("--class nothing").0, 2);
+    assert_eq!(import(&format!("--class drop {free} eipalloc-0")).0, 3);
+    let (code, said) = import("--class drop --dry-run");
+    let expected = format!(
+        "{free_ip}  {free}  free for claims\n{used_ip}  {used}  in use by {interface}\n\
+         2 would be adopted into class drop, 0 in the ledger already, 1 left alone\n"
+    );
+    assert!(
+        code == 10 && said.starts_with(&expected) && said.contains("tagged for cluster one"),
+        "{said}"
+    );
+    assert!(site.all(IPAddress).is_empty());
+
+    assert_eq!(import(&format!("--class drop {free_ip}")).0, 0);
+    let (code, said) = import("--class drop --cluster-id one");
+    assert!(
+        code == 0 && said.contains("2 adopted into class drop, 1 in the ledger already"),
+        "{said}"
+    );
+    site.until_reason(IPAddress, &name_of(&used_ip), "InUse");
+    let _driver = site.drive_aws(&aws, QUICK);
+    for ip in [free_ip, used_ip, aws.field(&tagged, "publicIp")] {
+        site.until_reason(IPAddress, &name_of(&ip), "Adopted");
+        site.delete(IPAddress, &name_of(&ip));
+        site.until_gone(&name_of(&ip));
+    }
+    let_sweeps_pass(&aws);
+    assert_eq!(aws.field(&used, "networkInterfaceId"), interface);
+    assert_eq!(aws.ids(), [free, used, tagged]);
+}
