@@ -1,7 +1,7 @@
 //! An elastic IP on its way from workload to workload.
 
 use ipledger_core::api::Kind::{IPAddress, IPAddressClaim, Service};
-use ipledger_drivers::association::CLAIM;
+use ipledger_drivers::association::{CLAIM, PINNED};
 use ipledger_drivers::provider::INTERFACE;
 use ipledger_tests::moto::Account;
 use serde_json::json;
@@ -169,5 +169,12 @@ fn a_network_load_balancer_gets_the_allocation_id_when_it_is_created_and_no_othe
     until("both have moved", || {
         pinned("next") == first && pinned("again") == second
     });
+
+    // Removing the driver's record neither keeps a pin nor frees the address of a load balancer.
+    site.annotate(Service, "again", &json!({CLAIM: null, PINNED: null}));
+    until("the pin is gone", || pinned("again").is_empty());
+    site.patch(Service, "next/status", &built);
+    site.annotate(Service, "next", &json!(null));
+    site.until_event("next", "LoadBalancerExists");
     assert!(aws.calls("ssociateAddress").is_empty());
 }

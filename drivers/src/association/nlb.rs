@@ -79,14 +79,15 @@ pub(super) fn keep(service: &Service, held: &[Arc<IPAddress>], wanted: Wanted) -
     let is_fixed = exists(service) && service.spec.type_ == "LoadBalancer";
     let Some(kept) = held
         .iter()
-        .find(|address| is_fixed && names(service, address))
+        .find(|address| is_fixed && allocation(address).is_some())
     else {
         return wanted;
     };
     let is_asked_for = wanted.addresses.iter().any(|a| a.key() == kept.key());
     Wanted {
         addresses: vec![Arc::clone(kept)],
-        pinned: Some((Pin::AWS, kept.ip().into_iter().collect())),
+        // Without a trace of the pin, nothing proves that the load balancer was created with the address.
+        pinned: names(service, kept).then(|| (Pin::AWS, kept.ip().into_iter().collect())),
         refusal: match is_asked_for {
             true => wanted.refusal,
             false => Some(Refusal {

@@ -1,6 +1,6 @@
 //! How each load balancer is told which addresses a Service is to have.
 
-use ipledger_core::api::{IPAddressClass, Service};
+use ipledger_core::api::{IPAddress, IPAddressClass, Service};
 use ipledger_core::net::Ip;
 use serde_json::Value;
 
@@ -160,15 +160,16 @@ impl Pin {
 
 /// Removes every pin of an address that the Service is to let go of, beside the one that the driver has on record. Its owner can
 /// remove that record, and an imported Service may have the pin under an older name.
-pub(super) fn unpin(service: &mut Service, ip: Ip) {
+pub(super) fn unpin(service: &mut Service, address: &IPAddress) {
+    let is_it = |text: &str| {
+        Ip::parse(text).is_ok_and(|ip| Some(ip) == address.ip())
+            || Some(text) == nlb::allocation(address)
+    };
     let recorded = Annotation::written_to(service).map(|written| written.key);
     let keys = Pin::ALL.iter().filter_map(|pin| pin.key).chain(OLD_KEYS);
     for key in keys.filter(|key| recorded.as_deref() != Some(key)) {
         let pinned = service.metadata.annotation(key).unwrap_or_default();
-        if pinned
-            .split(',')
-            .any(|text| Ip::parse(text.trim()) == Ok(ip))
-        {
+        if pinned.split(',').map(str::trim).any(is_it) {
             service.metadata.annotations.remove(key);
         }
     }

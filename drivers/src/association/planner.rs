@@ -199,8 +199,8 @@ impl Association {
             pinned = self.keep_off(service, announced.map(|a| &***a), wanted, facts)?;
         }
         let mut next = annotated(service, pinned.as_ref());
-        for ip in leaving.iter().filter_map(|address| address.ip()) {
-            unpin(&mut next, ip);
+        for address in &leaving {
+            unpin(&mut next, address);
         }
         if leaving.is_empty() {
             next.metadata.annotations.remove(FENCE);
