@@ -23,6 +23,16 @@ fn an_adoption_with_a_wrong_id_or_ip_is_lost_or_in_conflict_and_harms_nobody() {
     assert!(aws.calls("ReleaseAddress").is_empty());
     site.give_up("web", &held);
     assert!(aws.ids().is_empty());
+
+    let ((used, ip), interface) = (aws.allocate(), aws.interface("nobody"));
+    aws.act(&format!(
+        "AssociateAddress&AllocationId={used}&NetworkInterfaceId={interface}"
+    ));
+    site.until_reason(
+        IPAddress,
+        &site.adopt(&used, &ip, "drop"),
+        "AttachedElsewhere",
+    );
 }
 
 #[test]
@@ -60,8 +70,13 @@ fn an_import_has_a_dry_run_and_what_it_adopts_is_never_released() {
         "{said}"
     );
     site.until_reason(IPAddress, &name_of(&used_ip), "InUse");
+    let lost = name_of(&aws.field(&tagged, "publicIp"));
+    site.until_reason(IPAddress, &lost, "InUse");
+    // Before any driver has seen it.
+    site.delete(IPAddress, &lost);
     let _driver = site.drive_aws(&aws, QUICK);
-    for ip in [free_ip, used_ip, aws.field(&tagged, "publicIp")] {
+    site.until_gone(&lost);
+    for ip in [free_ip, used_ip] {
         site.until_reason(IPAddress, &name_of(&ip), "Adopted");
         site.delete(IPAddress, &name_of(&ip));
         site.until_gone(&name_of(&ip));

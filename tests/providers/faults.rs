@@ -97,6 +97,12 @@ fn a_driver_that_is_denied_everything_says_so_asks_once_a_minute_and_calls_nothi
         "{said}"
     );
     assert_a_minute_apart(&aws, "claim-uid", &site, IPAddressClaim, "web");
+    let mut surveys = aws.calls("");
+    surveys.retain(|call| !call.form.contains("claim-uid"));
+    assert!(
+        gaps(&surveys).iter().all(|gap| *gap >= MINUTE),
+        "{surveys:?}"
+    );
     assert_eq!(site.phase(IPAddress, &address), "Available");
 }
 
@@ -209,6 +215,8 @@ fn an_allocation_that_comes_after_another_replica_has_taken_over_is_swept_and_ne
     drop(other);
     aws.ids().iter().for_each(|id| aws.hide(id, Duration::ZERO));
     late.process.thaw();
+    // It counts the address once a pass has looked at it, which comes after the one that was frozen.
+    late.until_metric("reserved{class=\"keep\"} 1");
     let _sweeper = site.drive_aws(&aws, QUICK);
     until("one is swept", || aws.ids() == [id.as_str()]);
     assert!(

@@ -136,8 +136,9 @@ impl Ipam {
     fn adopts_and_sweeps(&self, driver: &Driver) {
         let site = &self.site;
         let class = text(&site.get(IPAddressClass, "lan")["metadata"]["uid"]);
-        let make = |n: u8, cluster: &str| {
-            let description = format!("ipledger:{cluster}:gone:{class}");
+        let served = text(&site.get(IPAddressClaim, "a")["metadata"]["uid"]);
+        let make = |n: u8, cluster: &str, claim: &str| {
+            let description = format!("ipledger:{cluster}:{claim}:{class}");
             self.create(
                 "ipam/ip-addresses",
                 &json!({"address": format!("2001:db8::a{n}/64"), "description": description}),
@@ -145,7 +146,7 @@ impl Ipam {
         };
         // Or the sweep could be quicker than the adoption.
         driver.process.freeze();
-        let adopted = make(1, "one");
+        let adopted = make(1, "one", &served);
         let address = site.adopt(&adopted, "2001:db8::a1", "lan");
         driver.process.thaw();
         site.until_reason(IPAddress, &address, "Adopted");
@@ -156,10 +157,12 @@ impl Ipam {
             &site.adopt("../prefixes/1", "2001:db8::b", "lan"),
             "Lost",
         );
+        // An IPAM cannot tell whether a claim that a restored ledger lacks still uses this.
+        let forgotten = make(0, "one", "unknown");
         // They lie on a later page.
-        let (theirs, orphan) = (make(2, "one-more"), make(3, "one"));
+        let (theirs, orphan) = (make(2, "one-more", &served), make(3, "one", &served));
         until("the orphan is swept", || !self.has(&orphan));
-        assert!(self.has(&theirs) && self.has(&adopted));
+        assert!(self.has(&theirs) && self.has(&adopted) && self.has(&forgotten));
     }
 
     fn loses_and_keeps(&self, assign: impl Fn(&str)) {

@@ -1,7 +1,9 @@
 //! What is released, and what never is.
 
+use std::time::Duration;
+
 use ipledger_core::api::Kind::{IPAddress, IPAddressClaim, IPAddressClass};
-use ipledger_tests::moto::Account;
+use ipledger_tests::moto::{Account, Fault};
 use serde_json::json;
 
 use crate::site::{QUICK, Site, account, credentials, let_sweeps_pass, text, until};
@@ -144,4 +146,28 @@ fn wrong_flags_and_classes_say_what_to_write_and_allocate_nothing() {
     assert!(aws.ids().is_empty());
     site.patch(IPAddressClass, "a", &json!({"spec": {"parameters": null}}));
     until("the claim is served", || aws.ids().len() == 1);
+}
+
+#[test]
+fn under_retain_an_orphan_is_swept_only_if_the_driver_has_seen_its_claim() {
+    let (aws, site) = (account(), Site::for_aws());
+    site.patch(
+        IPAddressClass,
+        "drop",
+        &json!({"spec": {"reclaimPolicy": "Retain"}}),
+    );
+    // As after a restore from a backup that is older than the claim.
+    let forgotten = orphan(&aws, &site);
+    aws.lag(Duration::from_secs(3600));
+    aws.plan(|call| (call.action == "AllocateAddress").then(|| Fault::Lose(Box::new(|| ()))));
+    let driver = site.drive_aws(&aws, "--provider-delay 1h");
+    site.claim("web", "keep");
+    site.until_reason(IPAddressClaim, "web", "ProviderUnavailable");
+    drop(driver);
+    site.delete(IPAddressClaim, "web");
+    site.delete(IPAddressClass, "keep");
+    aws.hide(&aws.ids()[1], Duration::ZERO);
+    let _driver = site.drive_aws(&aws, QUICK);
+    let_sweeps_pass(&aws);
+    assert_eq!(aws.ids(), [forgotten]);
 }

@@ -34,11 +34,11 @@ impl ProviderDriver {
                 used.interface
             ))),
             None if !is_allocated => Ok(false),
-            found => match self.provider.release(id).await {
+            None if self.is_new(address) => Err(Failure::Unavailable.because(format!(
+                "the provider does not show the new reservation {id} yet; it is asked again"
+            ))),
+            _ => match self.provider.release(id).await {
                 Err(e) if e.failure != Failure::NotFound => Err(e),
-                Err(_) if found.is_none() && self.is_new(address) => Err(Failure::Unavailable.because(format!(
-                    "the provider does not show the new reservation {id} yet; it is asked again"
-                ))),
                 _ => Ok(true),
             },
         }

@@ -229,11 +229,22 @@ impl Turn<'_> {
         let error = match on.provider.allocate(&order).await {
             Err(error) => error,
             Ok(made) => match made.ip().filter(|ip| ip.family() == need.family) {
-                Some(ip) if !on.has_object(ip) => return self.record(claim, intent, need, ip, made).await,
+                Some(ip) if !on.has_object(ip) => {
+                    return self.record(claim, intent, need, ip, made).await;
+                }
                 // It stays reserved as long as the object is there, or an IPAM would offer it again.
-                Some(_) => Failure::Unavailable.because("the provider handed out an address that the ledger has already; another one is asked for"),
+                Some(_) => {
+                    // The provider works, so the pause does not grow.
+                    self.memory.pace.succeeded(&need.scope);
+                    Failure::Unavailable
+                        .because("the provider handed out an IP that the ledger has already")
+                }
                 None => {
-                    tracing::warn!(id = made.id, address = made.address, "the provider handed out an unusable address");
+                    tracing::warn!(
+                        id = made.id,
+                        address = made.address,
+                        "the provider handed out an unusable address"
+                    );
                     // If this fails, the sweep tries again.
                     let _ = self.release_orphan(&made.id).await;
                     Failure::Refused.because(format!(

@@ -19,6 +19,8 @@
 //!
 //! # Assumptions
 //! * The provider shows a change within [`Options::delay`]. If it is slower, a second reservation is paid for until the sweep.
+//!   If a driver is also paused for that long just before it creates an address, both are recorded; the core parks one, and
+//!   the driver takes it back.
 
 mod address;
 mod allocation;

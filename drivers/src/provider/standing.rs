@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use ipledger_core::api::{
-    AddressPhase, ConditionStatus, IPAddress, Timestamp, Verdict, find_condition, remove_condition,
-    set_condition,
+    AddressPhase, ConditionStatus, IPAddress, Timestamp, Verdict, find_condition, names,
+    remove_condition, set_condition,
 };
 
 use super::{ALLOCATED, Options, Reservation, condition};
-use crate::association::condition::INTRUDER;
+use crate::association::{self, condition::INTRUDER};
 
 /// What the provider last said of a reservation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,7 +95,27 @@ pub(super) fn judge(address: &IPAddress, sighting: &Sighting, options: &Options)
         );
         return Standing::Wrong(AddressPhase::Conflict, "OfAnotherCluster", message);
     }
+    if let Some(used) = &found.attachment
+        && !is_allocated(address, &options.cluster)
+        && is_newly_offered(address)
+    {
+        let message = format!(
+            "reservation {id} is attached to {}; detach it, or adopt it with spec.inUseBy or spec.claimRef",
+            used.interface
+        );
+        return Standing::Wrong(AddressPhase::Conflict, "AttachedElsewhere", message);
+    }
     Standing::Sound(found.clone())
+}
+
+/// Whether the address goes to whichever claim comes, and has never been found sound or given to a workload.
+fn is_newly_offered(address: &IPAddress) -> bool {
+    let said = find_condition(address.conditions(), condition::RESERVED);
+    let is_matched = address.metadata.annotation(names::BOUND_BY_CORE).is_some();
+    said.is_none_or(|said| said.status != ConditionStatus::True)
+        && address.spec.in_use_by.is_empty()
+        && (address.spec.claim_ref.is_none() || is_matched)
+        && !address.metadata.has_finalizer(association::FINALIZER)
 }
 
 /// Puts a standing into the status of an address.

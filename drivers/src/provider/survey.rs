@@ -27,6 +27,13 @@ impl ProviderDriver {
         answer.retain(|one| {
             one.cluster() == Some(&self.options.cluster) && !recorded.contains(&one.id)
         });
+        // One whose IP the ledger has from elsewhere is kept on purpose.
+        answer.retain(|one| {
+            one.ip().is_none_or(|ip| {
+                view.get::<IPAddressSpec>(&Key::address(ip.object_name()))
+                    .is_none()
+            })
+        });
         let unrecorded: BTreeSet<&String> = answer.iter().map(|one| &one.id).collect();
         view.unrecorded.retain(|id, _| unrecorded.contains(id));
         answer.retain(|one| {
@@ -51,9 +58,13 @@ impl ProviderDriver {
             .view()
             .all::<IPAddressClaimSpec>()
             .find(|claim| claim.uid() == owner.claim_uid);
-        if claim.is_none() && !self.view().class_uids.contains(&owner.class_uid) {
+        let is_known = claim.is_some() || self.view().claim_uids.contains(&owner.claim_uid);
+        // Without the claim it takes a provider that sees every use, and a class that keeps nothing.
+        let is_expendable =
+            self.provider.attaches() && self.view().class_uids.contains(&owner.class_uid);
+        if !is_known && !is_expendable {
             return Ok(Some(
-                "this ledger knows neither its claim nor its class, so another one with the same cluster id may hold it; \
+                "its claim is unknown here, and may be in another ledger or missing from a restored backup; \
                  adopt it, or release it at the provider",
             ));
         }

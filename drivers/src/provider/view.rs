@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use ipledger_core::api::{
     IPAddress, IPAddressClaim, IPAddressClaimSpec, IPAddressClass, IPAddressClassSpec,
-    IPAddressSpec, Key, Kind, Objects, Resource, ResourceSpec, Typed, find_condition,
+    IPAddressSpec, Key, Kind, Objects, ReclaimPolicy, Resource, ResourceSpec, Typed,
+    find_condition,
 };
 use ipledger_core::runtime::Change;
 
@@ -45,7 +46,9 @@ pub(super) struct View {
     objects: Objects<Typed>,
     /// Claims and Services, each with an address that names it.
     named: BTreeSet<(Key, Key)>,
-    /// Of every class that this process has seen, deleted ones included.
+    /// Of every claim that this process has seen with a note, deleted ones included.
+    pub(super) claim_uids: BTreeSet<String>,
+    /// Of every class that it has last seen with the policy `Delete`, deleted ones included.
     pub(super) class_uids: BTreeSet<String>,
     /// By the id of the reservation.
     pub(super) sightings: BTreeMap<String, Sighting>,
@@ -65,6 +68,7 @@ impl View {
             driver,
             objects: Objects::default(),
             named: BTreeSet::new(),
+            claim_uids: BTreeSet::new(),
             class_uids: BTreeSet::new(),
             sightings: BTreeMap::new(),
             unrecorded: BTreeMap::new(),
@@ -94,6 +98,11 @@ impl View {
             self.named
                 .extend(named_by(&after).map(|other| (other, key.clone())));
         }
+        let noted = change
+            .after::<IPAddressClaimSpec>()
+            .filter(|claim| Intent::of(self.driver, claim).is_some());
+        self.claim_uids
+            .extend(noted.map(|claim| claim.uid().to_owned()));
         if key.kind == Kind::Service {
             concerned.extend(self.naming(key).iter().map(|address| address.key()));
         }
@@ -101,7 +110,10 @@ impl View {
             .after::<IPAddressClassSpec>()
             .filter(|_| self.is_ours(key))
         {
-            self.class_uids.insert(class.metadata.uid.clone());
+            match class.spec.reclaim_policy {
+                ReclaimPolicy::Delete => self.class_uids.insert(class.uid().to_owned()),
+                ReclaimPolicy::Retain => self.class_uids.remove(class.uid()),
+            };
             return self.keys();
         }
         concerned.retain(|key| self.is_ours(key));

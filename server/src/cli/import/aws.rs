@@ -101,7 +101,10 @@ fn select(mut all: Vec<Reservation>, only: &[String]) -> Result<Vec<Reservation>
 }
 
 fn user(found: &Reservation) -> Option<&str> {
-    let used = found.attachment.as_ref()?;
+    let Some(used) = &found.attachment else {
+        // It was allocated for somebody, and must not fall to the next claim of anybody.
+        return found.cluster().map(|_| "a claim that the ledger has lost");
+    };
     Some(if used.interface.is_empty() {
         &used.id
     } else {
@@ -129,6 +132,10 @@ async fn adopt(
     address.spec.class_name.clone_from(&class.metadata.name);
     // The reclaim policy stays Retain: under Delete the ledger would forget an address that is still paid for.
     address.spec.in_use_by = user(found).unwrap_or_default().to_owned();
+    if found.owner.is_some() {
+        // The driver must remove the tags before the object goes, or its sweep would release the address.
+        address.metadata.add_finalizer(AWS.finalizer);
+    }
     let source = address.spec.source.get_or_insert_default();
     source.provider_ref.get_or_insert_default().id = found.id.clone();
     if let Some(there) = store
