@@ -6,13 +6,23 @@ use reqwest::ClientBuilder;
 
 /// A server that does not take a connection within this time is not there.
 const CONNECT: Duration = Duration::from_secs(5);
+/// A connection is probed after so much silence, and given up after [`PROBES`] probes without an answer: a host that has lost
+/// power closes nothing, and another server behind the same name may answer.
+const PROBE: Duration = Duration::from_secs(2);
+const PROBES: u32 = 2;
 
 /// A client to be completed.
 pub(crate) fn builder() -> ClientBuilder {
     // The second time it is there already.
     let _ = rustls::crypto::ring::default_provider().install_default();
+    let builder = reqwest::Client::builder()
+        .tcp_keepalive(PROBE)
+        .tcp_keepalive_interval(PROBE)
+        .tcp_keepalive_retries(PROBES);
+    #[cfg(target_os = "linux")]
+    let builder = builder.tcp_user_timeout(PROBE * (PROBES + 1));
     // A ledger is never behind a proxy, whatever the environment says.
-    reqwest::Client::builder()
+    builder
         .no_proxy()
         .connect_timeout(CONNECT)
         .user_agent(concat!("ipledger/", env!("CARGO_PKG_VERSION")))

@@ -4,6 +4,7 @@ mod capacity;
 mod leaks;
 mod services;
 mod store;
+pub(crate) mod users;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -255,6 +256,13 @@ impl Metrics {
         );
         let leads = self.at_work().role == Role::Leads;
         let _ = writeln!(text, "{name} {}", u8::from(leads));
+        head(
+            &mut text,
+            "ipledger_ready",
+            "gauge",
+            "1 if /readyz succeeds",
+        );
+        let _ = writeln!(text, "ipledger_ready {}", u8::from(self.ready().is_ok()));
         store::series(&mut text, &self.store.stats());
         let capacity = self.at_work().capacity.as_ref().map(|read| read());
         capacity::series(&mut text, &capacity.unwrap_or_default());

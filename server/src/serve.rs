@@ -251,6 +251,16 @@ impl Server {
             .map(|access| access.folder.kubeconfig())
     }
 
+    /// Returns when `/readyz` first succeeds.
+    pub(crate) fn ready(&self) -> impl Future<Output = ()> + use<> {
+        let metrics = Arc::clone(&self.metrics);
+        async move {
+            while metrics.ready().is_err() {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        }
+    }
+
     /// Writes so far.
     pub fn counts(&self) -> Counts {
         let stats = self.ledger.stats();
@@ -271,9 +281,12 @@ impl Server {
     ) {
         let (ready, metrics) = (Arc::clone(&self.metrics), Arc::clone(&self.metrics));
         let at_work = Arc::clone(&self.metrics);
+        let access = self.access.clone();
         let state = ApiState::new(Arc::new(self.store.clone()))
             .with_ready(move || ready.ready())
-            .with_metrics(move || metrics.text())
+            .with_metrics(move || {
+                metrics.text() + &crate::metrics::users::series(access.as_deref())
+            })
             .with_collector(move || at_work.collector())
             .with_access(self.access.clone())
             .with_events(Arc::clone(&self.events))

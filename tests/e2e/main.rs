@@ -20,12 +20,14 @@ mod etcd_start;
 mod files;
 mod hammer;
 mod held;
+mod inventory;
 #[cfg(feature = "kube")]
 mod kubectl;
 mod ledger;
 mod lifecycle;
 #[cfg(feature = "etcd")]
 mod moving;
+mod notify;
 mod releasing;
 #[cfg(feature = "etcd")]
 mod servers;

@@ -62,6 +62,8 @@ impl Tls {
         let mut params = CertificateParams::new(names).map_err(failed)?;
         params.distinguished_name = named("ipledger server").distinguished_name;
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        // Strict verifiers, such as Python since 3.13, refuse a certificate without it.
+        params.use_authority_key_identifier_extension = true;
         let (certificate, key) = sign(folder, &params)?;
 
         let provider = Arc::new(rustls::crypto::ring::default_provider());

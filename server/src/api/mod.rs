@@ -47,7 +47,7 @@ mod list;
 mod managers;
 mod namespaces;
 mod openapi;
-mod overlap;
+pub(crate) mod overlap;
 mod patch;
 mod protobuf;
 mod query;

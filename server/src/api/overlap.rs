@@ -154,7 +154,7 @@ impl Pools {
     }
 }
 
-const ADVICE: &str =
+pub(crate) const ADVICE: &str =
     "give them different addresses, or keep those out of the pool with an IPReservation";
 
 fn is_empty(set: &RangeSet) -> bool {
@@ -195,7 +195,7 @@ async fn search(
     Ok(None)
 }
 
-fn assignable(pool: &IPPool) -> RangeSet {
+pub(crate) fn assignable(pool: &IPPool) -> RangeSet {
     let never = pool.of_network().into_iter().map(IpRange::from);
     RangeSet::from_ranges(pool.range()).subtract(&never.collect())
 }

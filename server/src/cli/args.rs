@@ -3,6 +3,7 @@
 #[cfg(feature = "kube")]
 mod cluster;
 mod daily;
+mod exchange;
 mod hammer;
 mod ipam;
 mod ledger;
@@ -21,6 +22,7 @@ use super::output::{Format, ReportFormat};
 #[cfg(feature = "kube")]
 pub(super) use cluster::{AgentArgs, AssociationArgs, ClusterArgs, ControllerArgs};
 pub(super) use daily::{ClaimArgs, ReleaseArgs, ReserveArgs};
+pub(super) use exchange::{DnsArgs, ExportAs, InventoryArgs, InventoryFrom, dns_name};
 pub(super) use hammer::HammerArgs;
 pub(super) use ipam::{AssignArgs, GcArgs, Ipam};
 #[cfg(feature = "kube")]
@@ -127,8 +129,11 @@ pub(super) enum Command {
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Write all objects as lines of JSON
+    /// Write all objects as lines of JSON; or a spreadsheet, or zone records
+    #[command(args_conflicts_with_subcommands = true)]
     Export {
+        #[command(subcommand)]
+        form: Option<ExportAs>,
         /// The ledger file, instead of a server
         #[arg(long, value_name = "FILE", conflicts_with_all = ["server", "store"])]
         db: Option<PathBuf>,
@@ -138,10 +143,9 @@ pub(super) enum Command {
         #[arg(short, long, value_name = "FILE")]
         output: Option<PathBuf>,
     },
-    /// Make a ledger from an export; addresses stay with their claims
+    /// Make a ledger from an export, or add the records of another tool; addresses stay with their holders
     #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
     Import {
-        #[cfg(feature = "kube")]
         #[command(subcommand)]
         from: Option<ImportFrom>,
         /// The export
@@ -208,14 +212,27 @@ pub(super) enum Command {
     /// Print who may write which field, as the admission policies that the chart installs
     #[command(hide = true)]
     Policies,
+    /// Print the completions for a shell
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
+    /// Print the reference of all commands
+    Manual {
+        /// Write it as man pages into this folder instead
+        #[arg(long, value_name = "FOLDER")]
+        man: Option<PathBuf>,
+    },
     /// Show the version of this program
     Version,
 }
 
-#[cfg(feature = "kube")]
 #[derive(Debug, Subcommand)]
 pub(super) enum ImportFrom {
+    #[command(flatten)]
+    Inventory(InventoryFrom),
     /// Give claims to the Services of a cluster that have addresses already; none gets another one
+    #[cfg(feature = "kube")]
     Services {
         /// The class of the addresses [default: the default class]
         #[arg(long, value_name = "NAME")]
@@ -396,6 +413,9 @@ impl Command {
             Command::Who { .. }
                 | Command::Get(_)
                 | Command::Describe(_)
+                | Command::Export { form: Some(_), .. }
+                | Command::Completions { .. }
+                | Command::Manual { .. }
                 | Command::Crds
                 | Command::Policies
                 | Command::Version

@@ -6,6 +6,7 @@ mod sign_in;
 mod warnings;
 mod watch;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ipledger_core::api::{IPAddress, Key, Kind, Object, Resource, ResourceSpec};
@@ -137,6 +138,18 @@ impl Client {
     ) -> Result<Option<Resource<S>>, ClientError> {
         let object = self.find(key).await?;
         object.map(|object| self.typed(&object)).transpose()
+    }
+
+    /// All objects of a kind, in all namespaces.
+    pub(crate) async fn all<S: ResourceSpec>(
+        &self,
+    ) -> Result<BTreeMap<Key, Resource<S>>, ClientError> {
+        let listing = self.list(S::KIND, &Scope::default()).await?;
+        listing
+            .items
+            .iter()
+            .map(|object| Ok((object.key(), self.typed(object)?)))
+            .collect()
     }
 
     /// All addresses of a class; those that cannot be read are left out.

@@ -2,6 +2,9 @@
 //!
 //! The first line is `{"ipledgerExport":1,"objects":N}`, each further one an object.
 
+mod csv;
+mod dns;
+
 use std::fs::{File, OpenOptions};
 use std::io::{BufWriter, ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -14,6 +17,7 @@ use ipledger_core::store::{ListOptions, Store};
 use ipledger_store_sqlite::{CopyError, Options, SqliteStore, backup};
 use serde::{Deserialize, Serialize};
 
+use super::args::ExportAs;
 use super::client::{Client, Scope};
 use super::exit::CliError;
 use super::folder::Folder;
@@ -78,8 +82,28 @@ pub(super) async fn run(
         }
         return Ok(());
     };
-    write(path, &objects).map_err(|e| cannot_write(path, &e))?;
+    write(path, lines(&objects)).map_err(|e| cannot_write(path, &e))?;
     terminal.line(&format!("{} holds {}", path.display(), counted(&objects)))
+}
+
+/// Exports a ledger for another tool. Nothing is written until all of it is read.
+///
+/// # Errors
+/// The server refuses or cannot be reached; the file exists or cannot be written.
+pub(super) async fn in_form(
+    client: &Client,
+    form: ExportAs,
+    namespace: &str,
+    terminal: &mut Terminal,
+) -> Result<(), CliError> {
+    let (text, output) = match form {
+        ExportAs::Csv { output } => (csv::text(client).await?, output),
+        ExportAs::Dns(args) => (dns::text(client, &args, namespace, terminal).await?, None),
+    };
+    match output {
+        Some(path) => write(&path, [text]).map_err(|e| cannot_write(&path, &e)),
+        None => terminal.print(&text),
+    }
 }
 
 /// `2 ipaddressclasses, 5 ipaddresses, 3 ipaddressclaims`.
@@ -178,14 +202,14 @@ fn lines(objects: &[Object]) -> impl Iterator<Item = String> {
 }
 
 /// Writes a new file, for this user only.
-fn write(path: &Path, objects: &[Object]) -> std::io::Result<()> {
+fn write(path: &Path, lines: impl IntoIterator<Item = String>) -> std::io::Result<()> {
     let mut options = OpenOptions::new();
     let file = options
         .write(true)
         .create_new(true)
         .mode(0o600)
         .open(path)?;
-    let written = write_to(file, objects);
+    let written = write_to(file, lines);
     if written.is_err() {
         // A part would be refused by an import anyway.
         let _ = std::fs::remove_file(path);
@@ -193,9 +217,9 @@ fn write(path: &Path, objects: &[Object]) -> std::io::Result<()> {
     written
 }
 
-fn write_to(file: File, objects: &[Object]) -> std::io::Result<()> {
+fn write_to(file: File, lines: impl IntoIterator<Item = String>) -> std::io::Result<()> {
     let mut out = BufWriter::new(file);
-    for line in lines(objects) {
+    for line in lines {
         out.write_all(line.as_bytes())?;
     }
     out.into_inner()?.sync_all()

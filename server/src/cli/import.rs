@@ -147,14 +147,14 @@ fn failed(error: &load::LoadError, partial: &dyn std::fmt::Display) -> CliError 
 }
 
 /// A line on a terminal that says how far the work has come.
-struct Progress<'a> {
+pub(super) struct Progress<'a> {
     total: usize,
     terminal: &'a mut Terminal,
     drawn: Option<Instant>,
 }
 
 impl Progress<'_> {
-    fn new(total: usize, terminal: &mut Terminal) -> Progress<'_> {
+    pub(super) fn new(total: usize, terminal: &mut Terminal) -> Progress<'_> {
         Progress {
             total,
             terminal,
@@ -162,7 +162,7 @@ impl Progress<'_> {
         }
     }
 
-    fn show(&mut self, done: usize) {
+    pub(super) fn show(&mut self, done: usize) {
         if !self.terminal.interactive || self.drawn.is_some_and(|at| at.elapsed() < REDRAW) {
             return;
         }
@@ -172,7 +172,7 @@ impl Progress<'_> {
         let _ = self.terminal.print(&line);
     }
 
-    fn end(self) {
+    pub(super) fn end(self) {
         if self.drawn.is_some() {
             let _ = self.terminal.print("\r\x1b[K");
         }

@@ -55,11 +55,17 @@ impl Node {
     /// # Errors
     /// The line and what is wrong there. Anchors and aliases are bounded after expansion.
     pub(super) fn parse(text: &str, first_line: u64) -> Result<Node, SyntaxError> {
+        let usual = serde_saphyr::Budget::default();
         let options = serde_saphyr::options! {
             with_snippet: false,
             strict_booleans: true,
             reject_unsupported_tags: true,
-            budget: serde_saphyr::budget! { max_depth: MAX_DEPTH },
+            // All Services of a cluster are one document, so the budget grows with the text.
+            budget: serde_saphyr::budget! {
+                max_depth: MAX_DEPTH,
+                max_nodes: usual.max_nodes.max(text.len() / 4),
+                max_events: usual.max_events.max(text.len()),
+            },
             alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MAX_ALIASED },
         };
         let mut node: Node = serde_saphyr::from_str_with_options(text, options)

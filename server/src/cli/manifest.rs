@@ -305,7 +305,7 @@ fn without_nulls(value: Value) -> Value {
 ///
 /// In YAML a line that starts with `---` or `...` ends a document wherever it stands, also within
 /// quotes and block text, so that lines decide alone.
-fn split(text: &str) -> Vec<(u64, String)> {
+pub(super) fn split(text: &str) -> Vec<(u64, String)> {
     let mut documents = vec![(1, String::new())];
     for (number, line) in (1..).zip(
         text.strip_prefix('\u{feff}')

@@ -12,6 +12,8 @@
 //! | how is an object edited, or waited for? | `edit.rs`, `wait.rs` |
 //! | what does `serve` print? | `serve.rs`, `live.rs` |
 //! | how is a ledger saved, moved, measured? | `backup.rs`, `export.rs`, `import.rs`, `bench.rs` |
+//! | how do spreadsheets, NetBox, phpIPAM and MetalLB get in? | `inventory.rs` |
+//! | where do man pages and completions come from? | `manual.rs` |
 //! | what runs against Kubernetes, and what does that need? | `controller.rs`, `crds.rs`, `uninstall.rs` |
 //! | how is a server asked? | `client.rs`, `follow.rs` |
 //! | who may use a ledger? | `user.rs` |
@@ -41,10 +43,12 @@ mod holder;
 #[cfg(feature = "kube")]
 mod idle_cluster;
 mod import;
+mod inventory;
 mod ipam;
 mod lines;
 mod live;
 mod manifest;
+mod manual;
 mod output;
 #[cfg(feature = "etcd")]
 mod prefix;
@@ -322,7 +326,12 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
         Command::Delete(args) => delete_command(args, namespace, &client()?, terminal).await,
         Command::Backup { db, to } => backup::back_up(&db, &to, terminal).await,
         Command::Restore { from, to } => backup::recover(&from, &to, terminal).await,
-        Command::Export { db, store, output } => {
+        Command::Import { from: Some(args::ImportFrom::Inventory(from)), .. } => {
+            let (source, args) = from.parts();
+            inventory::run(&client()?, source, args, namespace, terminal).await
+        }
+        Command::Export { form: Some(form), .. } => export::in_form(&client()?, form, namespace, terminal).await,
+        Command::Export { db, store, output, .. } => {
             let source = match store.location()?.or(db.map(Location::File)) {
                 Some(ledger) => export::Source::Ledger(ledger),
                 None => export::Source::Server(client()?),
@@ -472,6 +481,8 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
             bench::store(store.location()?, &size, terminal).await
         }
         Command::Hammer(args) => hammer::run(args, terminal).await,
+        Command::Completions { shell } => manual::completions(shell, terminal),
+        Command::Manual { man } => manual::run(man.as_deref(), terminal),
         Command::Crds => crds::run(terminal),
         Command::Policies => crds::policies(terminal),
         Command::Version => terminal.line(&format!("ipledger {}", env!("CARGO_PKG_VERSION"))),

@@ -79,7 +79,8 @@ pub(super) async fn addresses_around(
     Ok(addresses)
 }
 
-fn usable(class: &IPAddressClass) -> Option<RangeSet> {
+/// What a class of the range driver hands out.
+pub(super) fn usable(class: &IPAddressClass) -> Option<RangeSet> {
     let parameters = range::Parameters::parse(class.spec.parameters.as_ref());
     let of_range = class.spec.provisioner == range::NAME;
     parameters.ok().filter(|_| of_range).map(|p| p.usable)

@@ -245,7 +245,7 @@ fn taken(
 }
 
 /// Writes the purpose on an address that is free, or has it already.
-fn reserve(address: &mut IPAddress, purpose: &Purpose) {
+pub(super) fn reserve(address: &mut IPAddress, purpose: &Purpose) {
     match purpose {
         Purpose::Outside(what) => address.spec.in_use_by.clone_from(what),
         Purpose::Claim(claim) => {

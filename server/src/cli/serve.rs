@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::path::PathBuf;
 
 use ipledger_core::api::{Key, Kind};
+use sd_notify::NotifyState;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::client::{Client, ClientError};
@@ -38,6 +39,7 @@ pub(super) async fn run(
     );
     // How applying ended; `None` while it goes on.
     let applied = Cell::new(documents.is_empty().then_some(Exit::Ok));
+    let ready = server.ready();
     let front = async {
         apply_documents(&client, &documents, &applied, terminal).await;
         if let Err(error) = present(&client, &documents, terminal).await {
@@ -46,6 +48,8 @@ pub(super) async fn run(
         terminal.warnings(&client);
         // That nobody reads the output is no reason not to serve.
         let _ = terminal.line(&announce);
+        ready.await;
+        notify(NotifyState::Ready);
         std::future::pending::<()>().await;
     };
     tokio::select! {
@@ -54,6 +58,7 @@ pub(super) async fn run(
         error = server.failed() => return Err(error.into()),
         () = front => {}
     }
+    notify(NotifyState::Stopping);
     tokio::select! {
         biased;
         () = signals.next() => return Err(CliError::Reported(Exit::Interrupted)),
@@ -66,6 +71,13 @@ pub(super) async fn run(
             terminal.warn("stopped before all objects of the manifests were applied");
             Err(CliError::Reported(Exit::Other))
         }
+    }
+}
+
+/// Tells the service manager, if one has started this process.
+fn notify(state: NotifyState<'_>) {
+    if let Err(error) = sd_notify::notify(&[state]) {
+        tracing::warn!("the service manager cannot be reached at NOTIFY_SOCKET: {error}");
     }
 }
 

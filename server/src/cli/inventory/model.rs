@@ -1,0 +1,231 @@
+//! What every source comes down to: networks, addresses in use, and findings, each with its place in a file.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use ipledger_core::api::Key;
+use ipledger_core::net::{Ip, IpRange, RangeSet};
+
+use crate::cli::args::InventoryArgs;
+
+/// The annotation that keeps the description of an imported class, claim or reservation.
+pub(in crate::cli) const DESCRIPTION: &str = "kubernetes.io/description";
+
+/// The tool that wrote the files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum Source {
+    Csv,
+    Netbox,
+    Phpipam,
+    Metallb,
+}
+
+impl Source {
+    /// Whether a network inside another one is a subnet rather than a mistake.
+    pub(super) fn nests(self) -> bool {
+        matches!(self, Source::Netbox | Source::Phpipam)
+    }
+}
+
+/// How the files are to be read.
+#[derive(Clone, Copy)]
+pub(super) struct Reading<'a> {
+    pub(super) source: Source,
+    pub(super) args: &'a InventoryArgs,
+    /// For claims whose row names none.
+    pub(super) namespace: &'a str,
+}
+
+/// A place in a file. Lines and items count from 1; 0 stands for none.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Place {
+    file: Arc<str>,
+    line: u64,
+    /// An API response has all its items on one line.
+    item: usize,
+}
+
+impl Place {
+    pub(super) fn file(name: &str) -> Place {
+        Place {
+            file: name.into(),
+            line: 0,
+            item: 0,
+        }
+    }
+
+    pub(super) fn line(&self, line: u64) -> Place {
+        Place {
+            line,
+            ..self.clone()
+        }
+    }
+
+    pub(super) fn item(self, item: usize) -> Place {
+        Place { item, ..self }
+    }
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.line, self.item) {
+            (0, _) => write!(f, "{}", self.file),
+            (line, 0) => write!(f, "{}:{line}", self.file),
+            (line, item) => write!(f, "{}:{line} (item {item})", self.file),
+        }
+    }
+}
+
+/// What is wrong at a place, and what to do about it.
+pub(super) type Fault = (Place, String);
+
+/// Everything that is told about the files. Errors and conflicts stop the import.
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    pub(super) warnings: Vec<Fault>,
+    /// Faults of the files themselves.
+    pub(super) errors: Vec<Fault>,
+    /// Where the files contradict the ledger.
+    pub(super) conflicts: Vec<Fault>,
+}
+
+impl Findings {
+    pub(super) fn warn(&mut self, at: &Place, text: impl Into<String>) {
+        self.warnings.push((at.clone(), text.into()));
+    }
+
+    pub(super) fn error(&mut self, at: &Place, text: impl Into<String>) {
+        self.errors.push((at.clone(), text.into()));
+    }
+
+    pub(super) fn conflict(&mut self, at: &Place, text: String) {
+        self.conflicts.push((at.clone(), text));
+    }
+}
+
+/// A network or range that a class is to list.
+#[derive(Clone, Debug)]
+pub(super) struct Network {
+    pub(super) at: Place,
+    pub(super) range: IpRange,
+    /// The part of it that may be handed out.
+    pub(super) usable: RangeSet,
+    pub(super) class: Option<String>,
+    pub(super) description: String,
+}
+
+/// What an address is used for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Use {
+    /// This claim is created, and holds it.
+    Claim(Key),
+    /// It is kept for this claim, which is not created.
+    Reserved(Key),
+    /// Something outside the ledger has it.
+    Outside,
+}
+
+impl Use {
+    pub(super) fn claim(&self) -> Option<&Key> {
+        match self {
+            Use::Claim(key) | Use::Reserved(key) => Some(key),
+            Use::Outside => None,
+        }
+    }
+}
+
+/// One address that is not free.
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    pub(super) at: Place,
+    pub(super) ip: Ip,
+    pub(super) used: Use,
+    pub(super) class: Option<String>,
+    pub(super) description: String,
+    /// Other rows may have the address too, as with VRRP and anycast.
+    pub(super) is_shared: bool,
+}
+
+impl Entry {
+    /// The text for `spec.inUseBy`, which must not be empty and has at most 256 bytes.
+    pub(super) fn user(&self) -> &str {
+        match self.description.as_str() {
+            "" => "something outside the ledger",
+            text => shortened(text, 256),
+        }
+    }
+}
+
+/// At most so many bytes of the text.
+pub(super) fn shortened(text: &str, bytes: usize) -> &str {
+    text.get(..text.floor_char_boundary(bytes))
+        .unwrap_or(text)
+        .trim_end()
+}
+
+/// The content of all files.
+#[derive(Debug, Default)]
+pub(super) struct Inventory {
+    pub(super) networks: Vec<Network>,
+    /// Networks that the rows of addresses imply. Each counts only if the files declare none around its address.
+    pub(super) implied: Vec<(Ip, Network)>,
+    /// Ranges that no class may hand out, such as those of DHCP.
+    pub(super) excluded: Vec<(Place, IpRange)>,
+    pub(super) entries: Vec<Entry>,
+    /// Gateways that rows mention. They are in use even without a row of their own.
+    pub(super) gateways: BTreeMap<Ip, Entry>,
+    /// Rows that have an address and say nothing about it.
+    pub(super) blank: Vec<Place>,
+    /// Where each VRF first appears.
+    pub(super) vrfs: BTreeMap<String, Place>,
+    /// Pages of API responses by the total that they announce: the first one, and the items in all.
+    pub(super) pages: BTreeMap<usize, (Place, usize)>,
+    pub(super) findings: Findings,
+}
+
+impl Inventory {
+    /// Finds what no single row shows.
+    pub(super) fn check_as_a_whole(&mut self, args: &InventoryArgs) {
+        self.check_vrfs(&args.vrf);
+        for (total, (at, seen)) in self.pages.iter().filter(|(total, (_, seen))| seen < total) {
+            let text = format!(
+                "the files have {seen} of the {total} items of this list, so addresses in use could be handed out; fetch \
+                 the other pages too, and name all files in one command"
+            );
+            self.findings.error(at, text);
+        }
+        if let Some(first) = self.blank.first() {
+            let text = format!(
+                "rows with nothing but an address are recorded as in use ({} in all); add --blank-is-free if they are free",
+                self.blank.len()
+            );
+            self.findings.warn(first, text);
+        }
+    }
+
+    fn check_vrfs(&mut self, chosen: &[String]) {
+        let names: Vec<&str> = self.vrfs.keys().map(String::as_str).collect();
+        let names = names.join(", ");
+        if let Some(last) = self
+            .vrfs
+            .values()
+            .max()
+            .filter(|_| chosen.is_empty() && self.vrfs.len() > 1)
+        {
+            let text = format!(
+                "there are several VRFs ({names}), and a ledger is one address space; choose with --vrf NAME, repeated for \
+                 VRFs that do not overlap"
+            );
+            self.findings.error(last, text);
+            // Each address that two VRFs share would be another error.
+            self.entries.clear();
+        }
+        for name in chosen.iter().filter(|name| !self.vrfs.contains_key(*name)) {
+            let text = format!(
+                "no row is in VRF `{name}`; leave the option out, or write one of [{names}]"
+            );
+            self.findings.error(&Place::file("--vrf"), text);
+        }
+    }
+}
