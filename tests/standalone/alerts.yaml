@@ -1,0 +1,33 @@
+# For `promtool test rules`: no alert fires just short of its threshold, and each one fires beyond it.
+rule_files: [/usr/share/ipledger/alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="ipledger"}', values: '1x20'}
+      - {series: 'ipledger_ready', values: '1x20'}
+      - {series: 'ipledger_leader', values: '1x20'}
+      - {series: 'ipledger_class_addresses{state="total"}', values: '100x20'}
+      - {series: 'ipledger_class_addresses{state="free"}', values: '11x20'}
+      - {series: 'ipledger_controller_failures_total', values: '0+1x20'}
+      - {series: 'ipledger_next_user_expiry_timestamp_seconds', values: '1300000x20'}
+      - {series: 'ipledger_backup_timestamp_seconds', values: '0x20'}
+      - {series: 'ipledger_etcd_certificate_expiry_timestamp_seconds', values: '5300000x20'}
+    promql_expr_test:
+      - expr: count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)
+        eval_time: 20m
+        exp_samples: [{labels: "{}", value: 0}]
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="ipledger"}', values: '0x20'}
+      - {series: 'ipledger_ready', values: '0x20'}
+      - {series: 'ipledger_leader', values: '0x20'}
+      - {series: 'ipledger_class_addresses{state="total"}', values: '100x20'}
+      - {series: 'ipledger_class_addresses{state="free"}', values: '9x20'}
+      - {series: 'ipledger_controller_failures_total', values: '0+60x20'}
+      - {series: 'ipledger_next_user_expiry_timestamp_seconds', values: '1200000x20'}
+      - {series: 'ipledger_backup_timestamp_seconds', values: '-11000x20'}
+      - {series: 'ipledger_etcd_certificate_expiry_timestamp_seconds', values: '5100000x20'}
+    promql_expr_test:
+      - expr: count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)
+        eval_time: 20m
+        exp_samples: [{labels: "{}", value: 8}]
