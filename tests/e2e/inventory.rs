@@ -177,6 +177,17 @@ fn what_is_not_clearly_free_is_not_handed_out() {
 }
 
 #[test]
+fn an_address_under_an_unknown_title_is_kept_from_claims() {
+    let sheet = "Subnet,Adresse,Host,iLO,DNS\n10.0.0.0/24,10.0.0.2,a,10.0.0.3,9.9.9.9";
+    assert_plan(
+        &Ledger::new(),
+        "csv",
+        sheet,
+        &["in use by Adresse a", "in use by iLO a", "2 addresses"],
+    );
+}
+
+#[test]
 fn a_claim_that_waits_for_the_class_gets_no_address_of_the_file() {
     let ledger = Ledger::new();
     ledger.create(

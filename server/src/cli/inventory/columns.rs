@@ -9,7 +9,7 @@ use super::model::{Reading, Source};
 use super::record::Record;
 use super::sheets::Row;
 
-/// What a column can hold.
+/// What a column can hold. Those up to `Gateway` hold addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(in crate::cli) enum Column {
     Address,
@@ -120,8 +120,8 @@ pub(super) fn meaning(title: &str, reading: Reading<'_>) -> Option<(usize, Colum
 pub(super) struct Header {
     /// Rank, kind and position, by rank.
     columns: Vec<(usize, Column, usize)>,
-    /// The titles of the other columns.
-    pub(super) unused: Vec<String>,
+    /// The titles of the other columns, by position.
+    pub(super) unused: BTreeMap<usize, String>,
     width: Option<usize>,
 }
 
@@ -133,13 +133,13 @@ impl Header {
         }
         let mut header = Header {
             columns: Vec::new(),
-            unused: Vec::new(),
+            unused: BTreeMap::new(),
             width: row.width,
         };
         for (position, title) in &row.cells {
             match meaning(title, reading) {
                 Some((rank, column)) => header.columns.push((rank, column, *position)),
-                None => header.unused.push(title.clone()),
+                None => drop(header.unused.insert(*position, title.clone())),
             }
         }
         header.columns.sort_unstable();
@@ -159,7 +159,7 @@ impl Header {
     pub(super) fn of_list() -> Header {
         Header {
             columns: vec![(0, Column::Address, 0)],
-            unused: Vec::new(),
+            unused: BTreeMap::new(),
             width: None,
         }
     }
@@ -196,9 +196,23 @@ impl Header {
                 ));
             }
         }
-        Ok(Record {
-            at: row.at.clone(),
-            values,
-        })
+        let mut record = Record::new(row.at.clone(), values);
+        let is_read = |position: &usize| {
+            self.columns
+                .iter()
+                .any(|(_, kind, at)| at == position && *kind <= Column::Gateway)
+        };
+        for (position, cell) in row
+            .cells
+            .iter()
+            .filter(|(position, cell)| looks_like_address(cell) && !is_read(position))
+        {
+            let title = self
+                .unused
+                .get(position)
+                .map_or("an imported row", String::as_str);
+            record.mentions.push((title.to_owned(), cell.clone()));
+        }
+        Ok(record)
     }
 }

@@ -1,6 +1,6 @@
 //! Responses of the REST APIs of NetBox and phpIPAM: each item is read as a row whose titles are its keys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -43,7 +43,11 @@ pub(super) fn read(text: &str, file: &Place, reading: Reading<'_>, inventory: &m
     };
     for page in &pages {
         if let Some(count) = page.count.filter(|count| *count > page.results.len()) {
-            inventory.pages.entry(count).or_insert((file.line(1), 0)).1 += page.results.len();
+            let (_, seen) = inventory
+                .pages
+                .entry(count)
+                .or_insert((file.line(1), BTreeSet::new()));
+            seen.extend(page.results.iter().map(|item| item.get().to_owned()));
         }
     }
     let line_ends: Vec<usize> = text.match_indices('\n').map(|(offset, _)| offset).collect();
@@ -57,10 +61,7 @@ pub(super) fn read(text: &str, file: &Place, reading: Reading<'_>, inventory: &m
             .saturating_sub(text.as_ptr().addr());
         let line = line_ends.partition_point(|end| *end < offset) + 1;
         let at = file.line(line as u64).item(index + 1);
-        let record = Record {
-            at,
-            values: values(item, reading, &mut meanings),
-        };
+        let record = Record::new(at, values(item, reading, &mut meanings));
         if record.is_folder() {
             continue;
         }

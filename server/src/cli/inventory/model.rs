@@ -1,6 +1,6 @@
 //! What every source comes down to: networks, addresses in use, and findings, each with its place in a file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -173,14 +173,14 @@ pub(super) struct Inventory {
     /// Ranges that no class may hand out, such as those of DHCP.
     pub(super) excluded: Vec<(Place, IpRange)>,
     pub(super) entries: Vec<Entry>,
-    /// Gateways that rows mention. They are in use even without a row of their own.
-    pub(super) gateways: BTreeMap<Ip, Entry>,
+    /// Addresses that rows mention in passing, such as gateways. They are in use even without a row of their own.
+    pub(super) mentioned: BTreeMap<Ip, Entry>,
     /// Rows that have an address and say nothing about it.
     pub(super) blank: Vec<Place>,
     /// Where each VRF first appears.
     pub(super) vrfs: BTreeMap<String, Place>,
-    /// Pages of API responses by the total that they announce: the first one, and the items in all.
-    pub(super) pages: BTreeMap<usize, (Place, usize)>,
+    /// Pages of API responses by the total that they announce: the first one, and the distinct items of all.
+    pub(super) pages: BTreeMap<usize, (Place, BTreeSet<String>)>,
     pub(super) findings: Findings,
 }
 
@@ -188,7 +188,12 @@ impl Inventory {
     /// Finds what no single row shows.
     pub(super) fn check_as_a_whole(&mut self, args: &InventoryArgs) {
         self.check_vrfs(&args.vrf);
-        for (total, (at, seen)) in self.pages.iter().filter(|(total, (_, seen))| seen < total) {
+        for (total, (at, seen)) in self
+            .pages
+            .iter()
+            .filter(|(total, (_, seen))| seen.len() < **total)
+        {
+            let seen = seen.len();
             let text = format!(
                 "the files have {seen} of the {total} items of this list, so addresses in use could be handed out; fetch \
                  the other pages too, and name all files in one command"

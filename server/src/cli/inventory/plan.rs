@@ -86,16 +86,16 @@ pub(super) fn plan(inventory: &mut Inventory, ledger: &Ledger, reading: Reading<
     let mut classes = Classes::plan(inventory, ledger, reading.source);
     let findings = &mut inventory.findings;
     let mut entries = distinct(&inventory.entries, findings);
-    for gateway in inventory
-        .gateways
+    for entry in inventory
+        .mentioned
         .values()
-        .filter(|gateway| classes.covers(gateway))
+        .filter(|entry| classes.covers(entry))
     {
         if ledger
-            .address(gateway.ip)
+            .address(entry.ip)
             .is_none_or(|address| address.spec.claim_ref.is_none())
         {
-            entries.entry(gateway.ip).or_insert_with(|| gateway.clone());
+            entries.entry(entry.ip).or_insert_with(|| entry.clone());
         }
     }
     let mut steps = Vec::new();

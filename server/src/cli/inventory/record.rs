@@ -20,9 +20,19 @@ const NOT_NAMES: [&str; 5] = ["free", "available", "unused", "unassigned", "rese
 pub(super) struct Record {
     pub(super) at: Place,
     pub(super) values: BTreeMap<Column, String>,
+    /// Addresses in other columns, such as that of a management port, each behind the title of its column.
+    pub(super) mentions: Vec<(String, String)>,
 }
 
 impl Record {
+    pub(super) fn new(at: Place, values: BTreeMap<Column, String>) -> Record {
+        Record {
+            at,
+            values,
+            mentions: Vec::new(),
+        }
+    }
+
     fn get(&self, column: Column) -> &str {
         self.values.get(&column).map_or("", String::as_str)
     }
@@ -132,14 +142,45 @@ impl Record {
             )?;
         }
         if looks_like_address(self.get(Column::Gateway)) {
-            let ip = cells::host(self.get(Column::Gateway))?;
-            let entry = self.entry(ip, Use::Outside, "gateway".to_owned())?;
-            inventory.gateways.entry(ip).or_insert(Entry {
-                class: None,
-                ..entry
-            });
+            self.add_mention(
+                "gateway",
+                cells::host(self.get(Column::Gateway))?,
+                inventory,
+            );
+        }
+        // In an IPAM, every address has a record of its own.
+        for (title, text) in self
+            .mentions
+            .iter()
+            .filter(|_| reading.source == Source::Csv)
+        {
+            match (cells::range(text), cells::host(text)) {
+                (Ok(item), _) if item.range.size() > 1 => {
+                    let text = format!(
+                        "{text} under `{title}` is not imported; to keep it from claims, give it a row with status excluded"
+                    );
+                    inventory.findings.warn(&self.at, text);
+                }
+                (_, Ok(ip)) => self.add_mention(
+                    format!("{title} {}", self.get(Column::Name)).trim_end(),
+                    ip,
+                    inventory,
+                ),
+                (_, Err(_)) => {}
+            }
         }
         Ok(())
+    }
+
+    fn add_mention(&self, user: &str, ip: Ip, inventory: &mut Inventory) {
+        inventory.mentioned.entry(ip).or_insert_with(|| Entry {
+            at: self.at.clone(),
+            ip,
+            used: Use::Outside,
+            class: None,
+            description: user.to_owned(),
+            is_shared: false,
+        });
     }
 
     fn add_network(

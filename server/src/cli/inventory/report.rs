@@ -1,6 +1,6 @@
 //! Shows the findings and the plan.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ipledger_core::net::IpRange;
 
@@ -30,9 +30,9 @@ pub(super) fn findings(
     } else {
         Exit::Usage
     };
-    let faults = [findings.errors, findings.conflicts].concat();
+    let faults = BTreeSet::from_iter(findings.errors.into_iter().chain(findings.conflicts));
     let count = faults.len();
-    for line in lines(findings.warnings, verbose) {
+    for line in lines(findings.warnings.into_iter().collect(), verbose) {
         terminal.warn(&line);
     }
     for line in lines(faults, verbose) {
@@ -49,8 +49,8 @@ pub(super) fn findings(
     }
 }
 
-fn lines(mut faults: Vec<Fault>, verbose: bool) -> impl Iterator<Item = String> {
-    faults.sort();
+fn lines(faults: BTreeSet<Fault>, verbose: bool) -> impl Iterator<Item = String> {
+    let mut faults = Vec::from_iter(faults);
     let more = cut(&mut faults, verbose);
     faults
         .into_iter()

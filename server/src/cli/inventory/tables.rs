@@ -52,7 +52,7 @@ fn read_sheet(
                 .is_none_or(|old| new.known() >= old.known().min(2))
         };
         if let Some(new) = Header::of(row, reading).filter(is_new) {
-            unused.extend(new.unused.iter().cloned());
+            unused.extend(new.unused.values().cloned());
             header = Some(new);
         } else if is_comment(row) {
             if mentions_address(row) {
@@ -146,10 +146,12 @@ fn network_title(row: &Row) -> Option<Record> {
         (Column::Network, network),
         (Column::Description, rest.trim_start_matches(['-', ' '])),
     ];
-    (network.contains('/') && (range.size() > 2 || !rest.is_empty())).then(|| Record {
-        at: row.at.clone(),
-        values: values
-            .map(|(column, value)| (column, value.to_owned()))
-            .into(),
+    (network.contains('/') && (range.size() > 2 || !rest.is_empty())).then(|| {
+        Record::new(
+            row.at.clone(),
+            values
+                .map(|(column, value)| (column, value.to_owned()))
+                .into(),
+        )
     })
 }

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::{
-    ClaimFamily, IPAddress, IPAddressClaim, IPAddressClass, IPAddressSpec, Key, ObjectMeta,
-    ReclaimPolicy, Resource, ResourceSpec, names,
+    AddressPhase, ClaimFamily, IPAddress, IPAddressClaim, IPAddressClass, IPAddressSpec, Key,
+    ObjectMeta, ReclaimPolicy, Resource, ResourceSpec, names,
 };
 use ipledger_core::net::{Family, IpRange};
 use ipledger_drivers::range;
@@ -28,7 +28,7 @@ use crate::cli::output::Terminal;
 use crate::cli::reserve::{Purpose, reserve};
 
 /// Requests in flight. The store commits concurrent writes together.
-const AT_ONCE: usize = 64;
+const AT_ONCE: usize = 192;
 /// How long the core may take to catch up with the addresses.
 const CATCH_UP: Duration = Duration::from_secs(300);
 const DESCRIPTION_BYTES: usize = 4_096;
@@ -129,8 +129,7 @@ async fn seen_by_core(client: &Client, written: &IPAddress) -> Result<(), CliErr
     let end = Instant::now() + CATCH_UP;
     while let Some(address) = client.find_as::<IPAddressSpec>(&written.key()).await? {
         let is_taken = address.spec.claim_ref.is_some() || !address.spec.in_use_by.is_empty();
-        let is_stale =
-            is_taken && address.phase() == Some(ipledger_core::api::AddressPhase::Available);
+        let is_stale = is_taken && address.phase() == Some(AddressPhase::Available);
         if address.phase().is_some() && !is_stale {
             break;
         }
@@ -151,6 +150,8 @@ fn address(step: &Step, ledger: &Ledger) -> IPAddress {
     address.metadata.name = entry.ip.object_name();
     address.spec.address = entry.ip.to_string();
     address.spec.class_name.clone_from(&step.class);
+    // The core would add it with a write of its own.
+    address.metadata.add_finalizer(names::ADDRESS_PROTECTION);
     let purpose = entry
         .used
         .claim()
