@@ -188,6 +188,17 @@ fn an_address_under_an_unknown_title_is_kept_from_claims() {
 }
 
 #[test]
+fn ranges_and_addresses_beside_a_subnet_are_kept_from_claims() {
+    let sheet = "Subnet,Range,DHCP Start,DHCP End,Admin\n10.0.0.0/24,10.0.0.50 - 10.0.0.60,10.0.0.70,10.0.0.80,https://10.0.0.5:443/ or 10.0.0.6\n\
+        address,name\n10.0.0.16/28,customer\n10.0.0.7,?";
+    let kept = [
+        "10.0.0.16/28, 10.0.0.50-10.0.0.60, 10.0.0.70-10.0.0.80",
+        "3 addresses",
+    ];
+    assert_plan(&Ledger::new(), "csv --blank-is-free", sheet, &kept);
+}
+
+#[test]
 fn a_claim_that_waits_for_the_class_gets_no_address_of_the_file() {
     let ledger = Ledger::new();
     ledger.create(
@@ -264,9 +275,10 @@ fn netbox_has_nested_prefixes_ranges_vrfs_and_hosts_with_several_addresses() {
 fn metallb_pools_keep_their_names_and_services_their_namespaces() {
     let manifests = "kind: IPAddressPool\nmetadata: {name: edge}\nspec: {addresses: [10.0.0.250 - 10.0.1.5], avoidBuggyIPs: true}\n---\n\
         kind: Service\nmetadata: {name: a, namespace: shop}\nstatus: {loadBalancer: {ingress: [{ip: 10.0.1.1}]}}\n---\n\
-        kind: Service\nmetadata: {name: b, annotations: {metallb.io/loadBalancerIPs: 10.0.1.2}}\n";
+        kind: Service\nmetadata: {name: b, annotations: {metallb.io/loadBalancerIPs: 10.0.1.2}}\n---\n\
+        kind: Service\nmetadata: {name: c}\nspec: {loadBalancerIP: 10.0.1.1, externalIPs: [10.0.1.3]}\n";
     let lines = [
-        "edge 2 10.0.0.250-10.0.1.5 without 10.0.0.255-10.0.1.0",
+        "edge 3 10.0.0.250-10.0.1.5 without 10.0.0.255-10.0.1.0",
         "held by claim shop/a",
         "reserved for claim default/b",
     ];

@@ -23,10 +23,11 @@ pub(super) async fn text(
         labels: args.selector.clone(),
         ..Scope::default()
     };
-    let mut records = BTreeSet::new();
+    let (mut records, mut unbound) = (BTreeSet::new(), 0);
     for object in client.list(Kind::IPAddressClaim, &scope).await?.items {
         let claim: IPAddressClaim = client.typed(&object)?;
         let Some(status) = claim.status.as_ref().filter(|_| is_bound(&claim)) else {
+            unbound += 1;
             continue;
         };
         let ips = status
@@ -40,6 +41,11 @@ pub(super) async fn text(
                 plain_name(&claim.key())
             )),
         }
+    }
+    if unbound > 0 {
+        terminal.warn(&format!(
+            "claims that are not bound (yet) are left out: {unbound}"
+        ));
     }
     Ok(records.into_iter().collect())
 }

@@ -9,9 +9,7 @@ use super::model::Source;
 /// A spreadsheet runs a cell that begins with one of these, unless an apostrophe comes first.
 pub(in crate::cli) const FORMULA: [char; 5] = ['=', '+', '-', '@', '\''];
 /// What people and tools write for "nothing".
-const NOTHING: [&str; 10] = [
-    "-", "--", "–", "—", "?", "n/a", "#n/a", "none", "null", "\\n",
-];
+const NOTHING: [&str; 8] = ["-", "--", "–", "—", "n/a", "none", "null", "\\n"];
 
 /// A cell on one line, without padding, invisible characters and the marks that keep a spreadsheet from converting it.
 pub(super) fn clean(cell: &str) -> String {
@@ -57,6 +55,22 @@ pub(super) fn looks_like_address(text: &str) -> bool {
     let is_octet = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     first.split('.').count() == 4 && first.split('.').all(is_octet)
         || first.parse::<Ipv6Addr>().is_ok()
+}
+
+/// The addresses, networks and ranges in a text, also those in URLs and prose.
+pub(super) fn addresses_in(text: &str) -> Vec<String> {
+    let text = text
+        .replace('–', "-")
+        .replace(" - ", "-")
+        .replace("://", " ");
+    let words = text.split(|c: char| !c.is_ascii_hexdigit() && !".:/-".contains(c));
+    // Beside an IPv4 address, a colon sets off a port or a label.
+    let words = words.flat_map(|word| word.split(move |c: char| c == ':' && word.contains('.')));
+    let words = words.map(|word| word.trim_matches(['.', '/', '-']));
+    words
+        .filter(|word| looks_like_address(word))
+        .map(str::to_owned)
+        .collect()
 }
 
 pub(super) fn is_yes(text: &str) -> bool {

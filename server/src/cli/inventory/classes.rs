@@ -195,10 +195,9 @@ fn described(inventory: &mut Inventory, source: Source) -> BTreeMap<String, Clas
         .iter()
         .map(|network| network.range)
         .collect();
-    let implied = inventory
-        .implied
-        .iter()
-        .filter(|(ip, _)| !declared.contains(*ip));
+    let implied = inventory.implied.iter().filter(|(ip, network)| {
+        !declared.contains(*ip) && !inventory.containers.contains(&network.range)
+    });
     let mut networks: Vec<&Network> = inventory
         .networks
         .iter()

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use clap::ValueEnum;
 
-use super::cells::{looks_like_address, word};
+use super::cells::{addresses_in, looks_like_address, word};
 use super::model::{Reading, Source};
 use super::record::Record;
 use super::sheets::Row;
@@ -43,8 +43,8 @@ const COMMON: &[(Column, &str)] = &[
         "prefixflat prefix subnet cidr network range iprange",
     ),
     (Column::Mask, "mask netmask subnetmask prefixlength"),
-    (Column::Start, "startaddress startip"),
-    (Column::End, "endaddress endip"),
+    (Column::Start, "startaddress startip dhcpstart dhcpfrom"),
+    (Column::End, "endaddress endip dhcpend dhcpto"),
     (Column::Gateway, "gateway defaultgateway"),
     (Column::Name, "claim hostname dnsname fqdn"),
     (Column::Status, "status state ipstate"),
@@ -197,21 +197,22 @@ impl Header {
             }
         }
         let mut record = Record::new(row.at.clone(), values);
-        let is_read = |position: &usize| {
-            self.columns
-                .iter()
-                .any(|(_, kind, at)| at == position && *kind <= Column::Gateway)
-        };
-        for (position, cell) in row
-            .cells
-            .iter()
-            .filter(|(position, cell)| looks_like_address(cell) && !is_read(position))
-        {
-            let title = self
-                .unused
-                .get(position)
-                .map_or("an imported row", String::as_str);
-            record.mentions.push((title.to_owned(), cell.clone()));
+        for (position, cell) in &row.cells {
+            if record
+                .values
+                .range(..=Column::Gateway)
+                .all(|(_, taken)| taken != cell)
+            {
+                let title = self
+                    .unused
+                    .get(position)
+                    .map_or("a remark on", String::as_str);
+                record.mentions.extend(
+                    addresses_in(cell)
+                        .into_iter()
+                        .map(|text| (title.to_owned(), text)),
+                );
+            }
         }
         Ok(record)
     }

@@ -1,5 +1,7 @@
 //! MetalLB's pools (`IPAddressPool`, `AddressPool`, or the ConfigMap of old versions) and the Services that use them.
 
+use std::collections::BTreeSet;
+
 use ipledger_core::api::Key;
 use ipledger_core::net::{Family, Ip, IpRange, RangeSet};
 use ipledger_core::store::rules::{check_name, check_namespace};
@@ -30,6 +32,28 @@ pub(super) fn read(text: &str, file: &Place, namespace: &str, inventory: &mut In
                     `kubectl get ipaddresspools.metallb.io,services -A -o yaml`";
         inventory.findings.error(&file.line(1), text);
     }
+    drop_vain_requests(inventory);
+}
+
+/// A pending Service often asks for an address that another one has.
+fn drop_vain_requests(inventory: &mut Inventory) {
+    let held = inventory
+        .entries
+        .iter()
+        .filter(|entry| matches!(entry.used, Use::Claim(_)));
+    let held: BTreeSet<Ip> = held.map(|entry| entry.ip).collect();
+    let findings = &mut inventory.findings;
+    inventory.entries.retain(|entry| match &entry.used {
+        Use::Reserved(key) if held.contains(&entry.ip) => {
+            let text = format!(
+                "Service {}/{} asks for {}, which another one has; it is skipped",
+                key.namespace, key.name, entry.ip
+            );
+            findings.warn(&entry.at, text);
+            false
+        }
+        _ => true,
+    });
 }
 
 struct Reader<'a> {
@@ -142,6 +166,14 @@ impl Reader<'_> {
             self.fault(metadata, format!("namespace `{namespace}`: {e}; rename it"))
         })?;
         let key = Key::claim(namespace, self.name(metadata)?);
+        for item in items(at(node, &["spec", "externalIPs"])) {
+            let ip = Ip::parse(&written(item)).map_err(|e| self.fault(item, e))?;
+            self.inventory.mention(
+                &self.file.line(item.line),
+                ip,
+                &format!("Service {namespace}/{}", key.name),
+            );
+        }
         let ingress = items(at(node, &["status", "loadBalancer", "ingress"]));
         let held: Vec<&Node> = ingress.iter().filter_map(|entry| entry.get("ip")).collect();
         let asked =

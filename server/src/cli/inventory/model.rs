@@ -170,6 +170,8 @@ pub(super) struct Inventory {
     pub(super) networks: Vec<Network>,
     /// Networks that the rows of addresses imply. Each counts only if the files declare none around its address.
     pub(super) implied: Vec<(Ip, Network)>,
+    /// Networks that only group others.
+    pub(super) containers: BTreeSet<IpRange>,
     /// Ranges that no class may hand out, such as those of DHCP.
     pub(super) excluded: Vec<(Place, IpRange)>,
     pub(super) entries: Vec<Entry>,
@@ -185,6 +187,18 @@ pub(super) struct Inventory {
 }
 
 impl Inventory {
+    /// Keeps an address from claims if a class has it and no row is about it.
+    pub(super) fn mention(&mut self, at: &Place, ip: Ip, user: &str) {
+        self.mentioned.entry(ip).or_insert_with(|| Entry {
+            at: at.clone(),
+            ip,
+            used: Use::Outside,
+            class: None,
+            description: user.to_owned(),
+            is_shared: false,
+        });
+    }
+
     /// Finds what no single row shows.
     pub(super) fn check_as_a_whole(&mut self, args: &InventoryArgs) {
         self.check_vrfs(&args.vrf);
@@ -201,8 +215,14 @@ impl Inventory {
             self.findings.error(at, text);
         }
         if let Some(first) = self.blank.first() {
+            let fate = match args.blank_is_free {
+                true => {
+                    "free; the lower rows of merged cells are among them, so unmerge and fill those first"
+                }
+                false => "recorded as in use; add --blank-is-free if they are free",
+            };
             let text = format!(
-                "rows with nothing but an address are recorded as in use ({} in all); add --blank-is-free if they are free",
+                "rows with nothing but an address ({} in all) are {fate}",
                 self.blank.len()
             );
             self.findings.warn(first, text);

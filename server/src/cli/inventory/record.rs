@@ -100,7 +100,8 @@ impl Record {
     /// Spreadsheets have masks under "Subnet", and `free` under "Name".
     fn move_misplaced(&mut self) {
         let is_mask = cells::prefix_length(self.get(Column::Network)).is_some();
-        let is_status = NOT_NAMES.contains(&word(self.get(Column::Name)).as_str());
+        let is_status = self.get(Column::Status) != "bound"
+            && NOT_NAMES.contains(&word(self.get(Column::Name)).as_str());
         for (moves, from, to) in [
             (is_mask, Column::Network, Column::Mask),
             (is_status, Column::Name, Column::Status),
@@ -141,12 +142,10 @@ impl Record {
                 inventory,
             )?;
         }
-        if looks_like_address(self.get(Column::Gateway)) {
-            self.add_mention(
-                "gateway",
-                cells::host(self.get(Column::Gateway))?,
-                inventory,
-            );
+        // A single digit is a flag: this row is the gateway, or is not.
+        if let Some(gateway) = self.numeric(Column::Gateway).filter(|text| text.len() > 1) {
+            let ip = cells::host(gateway).map_err(|_| format!("gateway `{gateway}` is not an address; write one whole address, and nothing else"))?;
+            inventory.mention(&self.at, ip, "gateway");
         }
         // In an IPAM, every address has a record of its own.
         for (title, text) in self
@@ -154,33 +153,29 @@ impl Record {
             .iter()
             .filter(|_| reading.source == Source::Csv)
         {
-            match (cells::range(text), cells::host(text)) {
-                (Ok(item), _) if item.range.size() > 1 => {
-                    let text = format!(
-                        "{text} under `{title}` is not imported; to keep it from claims, give it a row with status excluded"
-                    );
-                    inventory.findings.warn(&self.at, text);
-                }
-                (_, Ok(ip)) => self.add_mention(
-                    format!("{title} {}", self.get(Column::Name)).trim_end(),
-                    ip,
-                    inventory,
-                ),
-                (_, Err(_)) => {}
-            }
+            self.add_mention(title, text, inventory);
         }
         Ok(())
     }
 
-    fn add_mention(&self, user: &str, ip: Ip, inventory: &mut Inventory) {
-        inventory.mentioned.entry(ip).or_insert_with(|| Entry {
-            at: self.at.clone(),
-            ip,
-            used: Use::Outside,
-            class: None,
-            description: user.to_owned(),
-            is_shared: false,
-        });
+    fn add_mention(&self, title: &str, text: &str, inventory: &mut Inventory) {
+        let several = cells::range(text).ok().filter(|item| item.range.size() > 1);
+        match (several, cells::host(text)) {
+            (Some(item), _) if item.form == ItemForm::Dash => {
+                inventory.excluded.push((self.at.clone(), item.range))
+            }
+            (None, Ok(ip)) => inventory.mention(
+                &self.at,
+                ip,
+                format!("{title} {}", self.get(Column::Name)).trim_end(),
+            ),
+            _ => {
+                let text = format!(
+                    "{text} is not imported; to keep it from claims, give it a row with status excluded"
+                );
+                inventory.findings.warn(&self.at, text);
+            }
+        }
     }
 
     fn add_network(
@@ -190,7 +185,10 @@ impl Record {
         source: Source,
         inventory: &mut Inventory,
     ) -> Result<(), String> {
-        if status == Status::Container {
+        if status == Status::Container && !is_yes(self.get(Column::Full)) {
+            inventory
+                .containers
+                .extend(cells::range(text).ok().map(|item| item.range));
             return Ok(());
         }
         let item = cells::range(text).map_err(|e| e.to_string())?;
@@ -242,7 +240,13 @@ impl Record {
         if reading.source == Source::Csv
             && cells::range(text).is_ok_and(|item| item.range.size() > 2)
         {
-            return self.add_network(text, status, reading.source, inventory);
+            let has_user = [Column::Name, Column::Status]
+                .iter()
+                .any(|column| self.values.contains_key(column));
+            return match has_user && status == Status::Active {
+                true => self.add_range(text, status, inventory),
+                false => self.add_network(text, status, reading.source, inventory),
+            };
         }
         let ip = cells::host(text)?;
         let network = self.network_around(ip, text)?;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::cells::looks_like_address;
+use super::cells::{addresses_in, looks_like_address};
 use super::columns::{Column, Header};
 use super::model::{Inventory, Place, Reading};
 use super::record::Record;
@@ -76,6 +76,12 @@ fn read_sheet(
                 .warn(&row.at, "this row is above the header, and is skipped");
         }
     }
+    if let (None, Some(first)) = (&header, sheet.first()) {
+        inventory.findings.warn(
+            &first.at,
+            "this sheet has no column of addresses, and is skipped",
+        );
+    }
     header.is_some()
 }
 
@@ -91,10 +97,10 @@ fn read_row(row: &Row, header: &Header, reading: Reading<'_>, inventory: &mut In
         // A column that is not imported may still say that somebody has the address.
         let is_blank = record.is_blank() && row.cells.len() == record.values.len();
         if is_blank && !reading.source.nests() && header.known() + header.unused.len() > 1 {
+            inventory.blank.push(row.at.clone());
             if reading.args.blank_is_free {
                 return record.free().read(reading, inventory);
             }
-            inventory.blank.push(row.at.clone());
         }
         record.read(reading, inventory);
     } else if let Some(stray) = record.stray_address(row) {
@@ -123,11 +129,9 @@ fn is_comment(row: &Row) -> bool {
 }
 
 fn mentions_address(row: &Row) -> bool {
-    let words = row
-        .cells
+    row.cells
         .values()
-        .flat_map(|cell| cell.split([' ', '#', ',', ';', '|', '(', ')']));
-    { words }.any(looks_like_address)
+        .any(|cell| !addresses_in(cell).is_empty())
 }
 
 /// Whether the row may be a mistyped address.
