@@ -65,6 +65,8 @@ class Claims:
             claim = self.ask("GET", f"/{name}", harmless=404) or self.ask("POST", "", new, harmless=409)
             # The address of a claim that is being deleted is about to go to somebody else.
             if claim and "deletionTimestamp" not in claim["metadata"]:
+                if claim["spec"].get("className", of_class) != of_class:
+                    sys.exit(f"claim {name} exists in class {claim['spec']['className']}; take another name")
                 status = claim.get("status", {})
                 if status.get("phase") == "Bound":
                     return status["addresses"][0]["address"]
@@ -88,7 +90,7 @@ def main():
     elif claim := claims.ask("GET", f"/{args.claim}", harmless=404):
         # First off the interface: once it is released, another host may get it.
         for held in claim.get("status", {}).get("addresses", []):
-            subprocess.run(["ip", "address", "flush", "dev", args.interface, "to", held["address"]], check=True)
+            subprocess.run(["ip", "address", "flush", "to", held["address"]], check=True)
         claims.ask("DELETE", f"/{args.claim}", harmless=404)
 
 

@@ -22,7 +22,7 @@ else
     found=$(ipledger get claim "$claim" -o json) || { [ $? -eq 3 ]; exit; }
     # First off the interface: once it is released, another host may get it.
     for address in $(printf '%s\n' "$found" | sed -n 's/^ *"address": "\(.*\)".*/\1/p'); do
-        ip address flush dev "$interface" to "$address"
+        ip address flush to "$address"
     done
     ipledger release "$claim"
 fi

@@ -13,6 +13,7 @@ exec 9>"$state.lock"
 flock 9
 
 ipledger export dns "$@" >"$state.new"
+[ -s "$state.new" ] || { echo "$0: the export is empty, so nothing is sent; check the namespace" >&2; exit 1; }
 touch "$state" "$state.unsure"
 # After an update that failed half-way, any of its records may or may not be in the zone.
 comm -3 "$state" "$state.new" | tr -d '\t' | sort -u -o "$state.unsure" - "$state.unsure"

@@ -80,6 +80,7 @@ def under_load(name):
     print(f"   {len(requests)} requests, failing for at most {max(requests):.1f} s;",
           f"{len(bindings)} claims, the longest {max(bindings):.1f} s until bound")
     assert max(requests) < LEASE, "a request failed for longer than the lease"
+    assert max(bindings) < 5 * LEASE, "no other server took over in time"
     expected.update(seen["held"])
     nobody_is_renumbered()
 
@@ -127,6 +128,7 @@ def deploy_scripts_put_their_addresses_on_the_interface_and_can_be_repeated():
     follow("A user for machines")
     for _ in range(2):
         same(follow("Take an address"), "10.20.0.6\n10.20.0.7")
+    assert "exists in class office" in on("ops", "! /usr/share/ipledger/examples/address.py up db dmz eth0 24 2>&1")
     on("h1", "ip route add 10.20.0.0/24 dev eth0; ping -c1 10.20.0.6; ping -c1 10.20.0.7")
 
 
@@ -185,9 +187,21 @@ def a_single_server_is_restored_on_another_host_with_its_users():
     follow("Back up")
     empty_host("spare", "Install")
     follow("Restore one server")
+    # What a drill has left must not stand in for the real restore.
+    claim("after-drill")
+    follow("Back up")
+    follow("Restore one server")
     site.point_name_to("spare")
     nobody_is_renumbered()
     site.destroy("spare")
+
+
+@step
+def going_back_starts_a_server_that_an_upgrade_has_left_failed():
+    on("h1", """echo IPLEDGER_OPTIONS=--gone >>/etc/default/ipledger
+        if dpkg -i ipledger_*-2_*.deb; then exit 1; fi; sed -i '$d' /etc/default/ipledger""")
+    follow("Go back", "h1")
+    nobody_is_renumbered("h1")
 
 
 @step
