@@ -28,7 +28,7 @@ use crate::cli::output::Terminal;
 use crate::cli::reserve::{Purpose, reserve};
 
 /// Requests in flight. The store commits concurrent writes together.
-const AT_ONCE: usize = 192;
+const AT_ONCE: usize = 64;
 /// How long the core may take to catch up with the addresses.
 const CATCH_UP: Duration = Duration::from_secs(300);
 const DESCRIPTION_BYTES: usize = 4_096;
