@@ -170,6 +170,15 @@ fn a_network_load_balancer_gets_the_allocation_id_when_it_is_created_and_no_othe
         pinned("next") == first && pinned("again") == second
     });
 
+    let (foreign, id) = site.obtain("foreign", "drop");
+    aws.act(&format!(
+        "CreateTags&ResourceId.1={id}&Tag.1.Key=ipledger/cluster&Tag.1.Value=two"
+    ));
+    site.until_phase(IPAddress, &foreign, "Conflict");
+    create("refused", json!({CLAIM: "foreign"}));
+    site.until_event("refused", "AddressNotUsable");
+    assert_eq!(pinned("refused"), "");
+
     // Removing the driver's record neither keeps a pin nor frees the address of a load balancer.
     site.annotate(Service, "again", &json!({CLAIM: null, PINNED: null}));
     until("the pin is gone", || pinned("again").is_empty());

@@ -54,6 +54,13 @@ pub(super) fn obstacle(service: &Service, address: &IPAddress) -> Option<(&'stat
             address.spec.address
         );
         Some(("NotAnElasticIP", message))
+    } else if let Some(phase) = address.phase().filter(|phase| phase.is_sticky()) {
+        let message = format!(
+            "{} is in phase {}; an administrator finds the reason in its conditions",
+            address.spec.address,
+            phase.as_str()
+        );
+        Some(("AddressNotUsable", message))
     } else if said(INTERFACE).is_some() {
         let message = format!(
             "an address goes to a load balancer or to a network interface; remove the annotation {INTERFACE}, or choose another type than LoadBalancer"

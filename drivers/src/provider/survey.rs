@@ -104,7 +104,11 @@ impl Turn<'_> {
             let (id, address) = (&found.id, &found.address);
             match on.reason_to_keep(&found).await {
                 // A failure is logged and counted, and a later survey tries again.
-                Ok(None) => drop(self.release_orphan(id).await),
+                Ok(None) => {
+                    if self.release_orphan(id).await.is_ok() {
+                        tracing::warn!(id, address, "the sweep has released an orphan");
+                    }
+                }
                 Ok(Some(reason)) => {
                     tracing::warn!(id, address, "an unrecorded reservation is kept: {reason}");
                     on.view().unrecorded.insert(id.clone(), self.now());
