@@ -85,3 +85,24 @@ fn an_import_has_a_dry_run_and_what_it_adopts_is_never_released() {
     assert_eq!(aws.field(&used, "networkInterfaceId"), interface);
     assert_eq!(aws.ids(), [free, used, tagged]);
 }
+
+#[test]
+fn what_one_cluster_has_adopted_is_left_alone_by_another_until_it_is_given_up() {
+    let (aws, one, two) = (account(), Site::for_aws(), Site::for_aws());
+    let _driver = one.drive_aws(&aws, QUICK);
+    let (id, ip) = aws.allocate();
+    let address = one.adopt(&id, &ip, "drop");
+    one.until_reason(IPAddress, &address, "Adopted");
+    let import = format!(
+        "import aws --endpoint-url {} --class drop --cluster-id two",
+        aws.url
+    );
+    let (code, said) = two.run(&credentials(), &import);
+    assert!(
+        code == 10 && said.contains("tagged for cluster one"),
+        "{said}"
+    );
+    one.delete(IPAddress, &address);
+    one.until_gone(&address);
+    assert_eq!(two.run(&credentials(), &import).0, 0);
+}

@@ -105,7 +105,7 @@ impl Ipam {
         self.class("absent", &json!({"prefixes": ["203.0.113.0/24"]}));
         let driver = self.drive();
         self.fills_its_prefixes_and_releases();
-        self.adopts_and_sweeps(&driver);
+        self.adopts_and_reports_copies(&driver);
         self.loses_and_keeps(assign);
     }
 
@@ -133,7 +133,7 @@ impl Ipam {
         assert!(!self.has(&id));
     }
 
-    fn adopts_and_sweeps(&self, driver: &Driver) {
+    fn adopts_and_reports_copies(&self, driver: &Driver) {
         let site = &self.site;
         let class = text(&site.get(IPAddressClass, "lan")["metadata"]["uid"]);
         let served = text(&site.get(IPAddressClaim, "a")["metadata"]["uid"]);
@@ -144,11 +144,8 @@ impl Ipam {
                 &json!({"address": format!("2001:db8::a{n}/64"), "description": description}),
             )
         };
-        // Or the sweep could be quicker than the adoption.
-        driver.process.freeze();
         let adopted = make(1, "one", &served);
         let address = site.adopt(&adopted, "2001:db8::a1", "lan");
-        driver.process.thaw();
         site.until_reason(IPAddress, &address, "Adopted");
         site.delete(IPAddress, &address);
         site.until_gone(&address);
@@ -160,8 +157,13 @@ impl Ipam {
         // An IPAM cannot tell whether a claim that a restored ledger lacks still uses this.
         let forgotten = make(0, "one", "unknown");
         // They lie on a later page.
-        let (theirs, orphan) = (make(2, "one-more", &served), make(3, "one", &served));
-        until("the orphan is swept", || !self.has(&orphan));
+        let (theirs, copy) = (make(2, "one-more", &served), make(3, "one", &served));
+        until("the copy is reported", || {
+            let said = driver.said();
+            said.lines()
+                .any(|line| line.contains("is kept") && line.contains("2001:db8::a3"))
+        });
+        assert!(self.has(&copy));
         assert!(self.has(&theirs) && self.has(&adopted) && self.has(&forgotten));
     }
 

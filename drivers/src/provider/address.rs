@@ -23,7 +23,14 @@ impl ProviderDriver {
     async fn give_back(&self, address: &IPAddress, id: &str) -> Result<bool, ProviderError> {
         let cluster = self.options.cluster.as_str();
         let is_allocated = is_allocated(address, cluster);
-        match self.describe(id).await? {
+        let found = self.describe(id).await?;
+        let is_adopted = |found: &Reservation| {
+            found.adopter.as_deref() == Some(cluster) && found.ip() == address.ip()
+        };
+        if found.as_ref().is_some_and(is_adopted) {
+            self.provider.set_adopter(id, None).await?;
+        }
+        match found {
             Some(found) if found.cluster() != Some(cluster) => Ok(false),
             // A wrong adoption says nothing about the reservation that it names.
             Some(found) if !is_allocated && found.ip() != address.ip() => Ok(false),
@@ -92,10 +99,15 @@ impl Turn<'_> {
         let mut standing = judge(address, &sighting, &on.options);
         if let Standing::Sound(found) = &mut standing
             && !is_allocated(address, cluster)
-            && found.owner.take().is_some()
         {
-            self.call(&Scope::Adoption(id.to_owned()), on.provider.disown(id))
-                .await?;
+            let scope = Scope::Adoption(id.to_owned());
+            if found.owner.take().is_some() {
+                self.call(&scope, on.provider.disown(id)).await?;
+            }
+            if found.adopter.replace(cluster.clone()).is_none() {
+                self.call(&scope, on.provider.set_adopter(id, Some(cluster)))
+                    .await?;
+            }
             on.view()
                 .sightings
                 .insert(id.to_owned(), Sighting::There(found.clone()));

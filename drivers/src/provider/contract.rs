@@ -62,6 +62,11 @@ pub trait Provider: std::fmt::Debug + Send + Sync + 'static {
     /// Removes the tags of [`Provider::allocate`], so that no sweep takes the reservation for an orphan.
     async fn disown(&self, id: &str) -> Result<(), ProviderError>;
 
+    /// Writes or removes [`Reservation::adopter`], if the provider has a place for it.
+    async fn set_adopter(&self, _id: &str, _cluster: Option<&str>) -> Result<(), ProviderError> {
+        Ok(())
+    }
+
     /// Whether an address takes traffic only while the provider has attached it to something.
     fn attaches(&self) -> bool {
         false
@@ -119,6 +124,8 @@ pub struct Reservation {
     pub address: String,
     /// `None` if no driver has tagged it.
     pub owner: Option<Owner>,
+    /// The cluster that has adopted it. That keeps other clusters away, and gives no right to release it.
+    pub adopter: Option<String>,
     /// What uses it.
     pub attachment: Option<Attachment>,
 }
@@ -129,7 +136,12 @@ impl Reservation {
         Ip::parse(&self.address).ok()
     }
 
-    /// The cluster that it is tagged for.
+    /// The cluster that has allocated or adopted it.
+    pub fn keeper(&self) -> Option<&str> {
+        self.cluster().or(self.adopter.as_deref())
+    }
+
+    /// The cluster that has allocated it.
     pub fn cluster(&self) -> Option<&str> {
         self.owner.as_ref().map(|owner| owner.cluster.as_str())
     }

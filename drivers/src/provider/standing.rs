@@ -88,9 +88,9 @@ pub(super) fn judge(address: &IPAddress, sighting: &Sighting, options: &Options)
         );
         return Standing::Wrong(AddressPhase::Conflict, "AddressDiffers", message);
     }
-    if let Some(other) = found.cluster().filter(|other| *other != options.cluster) {
+    if let Some(other) = found.keeper().filter(|other| *other != options.cluster) {
         let message = format!(
-            "reservation {id} is tagged for cluster {other}, which may release it; if that cluster has given it up, remove \
+            "reservation {id} is tagged for cluster {other}, which may use or release it; if that cluster has given it up, remove \
              the tags at the provider"
         );
         return Standing::Wrong(AddressPhase::Conflict, "OfAnotherCluster", message);

@@ -52,6 +52,12 @@ impl ProviderDriver {
         if found.attachment.is_some() {
             return Ok(Some("something uses it"));
         }
+        // In an IPAM it may be the record of a printer, made from a copy of ours. Keeping it costs no money.
+        if !self.provider.attaches() {
+            return Ok(Some(
+                "the provider cannot tell whether it is in use; adopt it, or delete it there",
+            ));
+        }
         // The claim first: its note goes only after the address has come.
         self.catch_up(Kind::IPAddressClaim).await?;
         let claim = self
@@ -59,9 +65,8 @@ impl ProviderDriver {
             .all::<IPAddressClaimSpec>()
             .find(|claim| claim.uid() == owner.claim_uid);
         let is_known = claim.is_some() || self.view().claim_uids.contains(&owner.claim_uid);
-        // Without the claim it takes a provider that sees every use, and a class that keeps nothing.
-        let is_expendable =
-            self.provider.attaches() && self.view().class_uids.contains(&owner.class_uid);
+        // Without the claim it takes a class that keeps nothing.
+        let is_expendable = self.view().class_uids.contains(&owner.class_uid);
         if !is_known && !is_expendable {
             return Ok(Some(
                 "its claim is unknown here, and may be in another ledger or missing from a restored backup; \

@@ -28,6 +28,7 @@ const TAGS: [&str; 5] = [
     "ipledger/claim",
     "ipledger/class",
 ];
+const ADOPTER: &str = "ipledger/adopted-by";
 /// On a network interface: the `CLUSTER/NAMESPACE` whose Services may name it.
 const TENANT: &str = "ipledger/tenant";
 /// Longest value of a tag.
@@ -125,6 +126,7 @@ impl From<Address> for Reservation {
                 claim_uid: tags.get(CLAIM_UID).unwrap_or_default(),
                 class_uid: tags.get(CLASS_UID).unwrap_or_default(),
             }),
+            adopter: tags.get(ADOPTER),
             attachment: Some(attachment).filter(|one| !one.id.is_empty()),
         }
     }
@@ -245,6 +247,7 @@ impl Provider for Ec2 {
             id: made.allocation_id,
             address: made.public_ip,
             owner: Some(order.owner.clone()),
+            adopter: None,
             attachment: None,
         })
     }
@@ -282,6 +285,14 @@ impl Provider for Ec2 {
                 .map(|(n, key)| (format!("Tag.{n}.Key"), key.to_owned())),
         );
         self.change("DeleteTags", request).await
+    }
+
+    async fn set_adopter(&self, id: &str, cluster: Option<&str>) -> Result<(), ProviderError> {
+        let value = cluster.map(|cluster| ("Tag.1.Value", cluster));
+        let action = value.map_or("DeleteTags", |_| "CreateTags");
+        let tag = [("ResourceId.1", id), ("Tag.1.Key", ADOPTER)];
+        self.change(action, form(tag.into_iter().chain(value)))
+            .await
     }
 
     fn attaches(&self) -> bool {

@@ -103,7 +103,7 @@ fn select(mut all: Vec<Reservation>, only: &[String]) -> Result<Vec<Reservation>
 fn user(found: &Reservation) -> Option<&str> {
     let Some(used) = &found.attachment else {
         // It was allocated for somebody, and must not fall to the next claim of anybody.
-        return found.cluster().map(|_| "a claim that the ledger has lost");
+        return found.keeper().map(|_| "a claim that the ledger has lost");
     };
     Some(if used.interface.is_empty() {
         &used.id
@@ -150,7 +150,7 @@ async fn adopt(
             )),
         });
     }
-    if let Some(other) = found.cluster().filter(|other| Some(*other) != cluster) {
+    if let Some(other) = found.keeper().filter(|other| Some(*other) != cluster) {
         return Ok(Outcome::Left(format!(
             "it is tagged for cluster {other}; if that is this one, add --cluster-id {other}"
         )));

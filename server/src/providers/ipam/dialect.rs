@@ -140,6 +140,7 @@ pub(super) fn reservation(address: &Value) -> Option<Reservation> {
         &address["vm_interfaces"][0]["id"],
     ];
     Some(Reservation {
+        adopter: None,
         id: id(&address["id"])?,
         address: address["address"].as_str()?.split('/').next()?.to_owned(),
         owner: address["description"].as_str().and_then(owner),
