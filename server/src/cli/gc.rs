@@ -160,7 +160,10 @@ fn addresses(text: &str) -> BTreeSet<Ip> {
         before = piece.chars().next_back();
         for word in behind.into_iter().chain([word]) {
             // A port or the name of an interface may follow, unless a prefix length does.
-            let ahead = word.rsplit_once(':').filter(|_| before != Some('/'));
+            let ahead = word
+                .trim_end_matches(':')
+                .rsplit_once(':')
+                .filter(|_| before != Some('/'));
             let ahead = ahead.and_then(|(ip, _)| parse(ip));
             // A sentence may end here.
             let plain = [
@@ -228,6 +231,7 @@ mod tests {
             ("IP6.ADDRESS[1]:fd00\\:\\:7/64", "fd00::7"),
             ("It is 10.244.1.9.", "10.244.1.9"),
             ("eth0:fd00::7", "fd00::7"),
+            ("fd00::3081: up", "fd00::3081"),
             ("fd00::3081:80", "fd00::3081"),
             ("fd00::3098:eth0", "fd00::3098"),
             ("db:fd00::3090:8080", "fd00::3090"),
