@@ -278,7 +278,7 @@ async fn an_alert_is_about_its_own_release_alone(cluster: Arc<Cluster>) {
         expressions.map(str::to_owned).collect::<Vec<_>>()
     };
     let ours = format!(r#"namespace="{SYSTEM}",service"#);
-    let both = format!(r#"{{{ours}=~"{RELEASE}-(core|range|collector)"}}"#);
+    let both = format!(r#"{{{ours}=~"{RELEASE}-(core|range|collector|provider)"}}"#);
     let works = |component: &str, controller: &str| {
         let service = format!("{RELEASE}-{component}");
         format!(
