@@ -562,7 +562,7 @@ impl Allotment {
 /// Whether one address of this family is left, and a claim for both has waited long enough for it.
 fn is_kept_for_a_pair(line: &Line, class: &str, family: Family, supply: &mut impl Supply) -> bool {
     let pair = line.oldest(Families::Both);
-    if !pair.is_some_and(|age| supply.makes_pairs(class) && line.has_waited(family, age)) {
+    if !pair.is_some_and(|age| line.has_waited(family, age) && supply.makes_pairs(class)) {
         return false;
     }
     supply.choose(class, family, "").is_some_and(|ip| {

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use ipledger_core::api::{
-    ClaimPhase, ClaimRef, IPAddress, IPAddressClaim, IPAddressClass, IPAddressSpec, Key, Kind,
+    ClaimPhase, ClaimRef, IPAddress, IPAddressClaimSpec, IPAddressClass, IPAddressSpec, Key,
     ObjectMeta, ReclaimPolicy, Timestamp, names,
 };
 use ipledger_core::net::Ip;
@@ -11,7 +11,7 @@ use ipledger_drivers::range::{self, Rest};
 use tokio::time::{Instant, sleep};
 
 use super::apply::{FAREWELL, POLL, RACES};
-use super::client::{Client, Scope};
+use super::client::Client;
 use super::exit::{CliError, about};
 use super::holder::{Holder, let_go, standing, way_out, word};
 use super::output::{Terminal, plain_name};
@@ -147,12 +147,7 @@ async fn end_rest(client: &Client, ip: Ip, mut address: IPAddress) -> Result<(),
 /// A waiting claim that could be given this address, and its class.
 async fn waiting_for(client: &Client, ip: Ip) -> Result<Option<(Key, String)>, CliError> {
     let classes = ranges::Listed::find(ip, ranges::classes(client).await?).usable;
-    for claim in &client
-        .list(Kind::IPAddressClaim, &Scope::default())
-        .await?
-        .items
-    {
-        let claim: IPAddressClaim = client.typed(claim)?;
+    for claim in client.all::<IPAddressClaimSpec>().await?.values() {
         let class = claim.resolved_class();
         if claim.phase() == Some(ClaimPhase::Pending)
             && claim.spec.family.families().contains(&ip.family())
