@@ -106,3 +106,11 @@ fn what_one_cluster_has_adopted_is_left_alone_by_another_until_it_is_given_up() 
     one.until_gone(&address);
     assert_eq!(two.run(&credentials(), &import).0, 0);
 }
+
+#[test]
+fn an_ip_that_was_not_adopted_cannot_be_reserved_in_the_class_of_a_provider() {
+    let site = Site::for_aws();
+    let (code, said) = site.run("", "reserve 192.0.2.9 --class keep --for web");
+    assert!(code == 2 && said.contains("adopt"), "{said}");
+    assert!(site.all(IPAddress).is_empty());
+}

@@ -3,7 +3,7 @@
 use ipledger_core::api::Kind::{IPAddress, IPAddressClaim, Service};
 use ipledger_drivers::association::{CLAIM, PINNED};
 use ipledger_drivers::provider::INTERFACE;
-use ipledger_tests::moto::Account;
+use ipledger_tests::moto::{Account, Fault};
 use serde_json::json;
 
 use crate::site::{QUICK, Site, account, let_sweeps_pass, text, until};
@@ -97,6 +97,30 @@ fn a_tenant_gets_no_interface_of_others_and_displaces_no_address() {
     ));
     site.until_gone(&address);
     assert!(aws.ids().is_empty());
+}
+
+#[test]
+fn an_address_that_cannot_be_detached_goes_to_no_other_claim() {
+    let (aws, site) = (account(), Site::for_aws());
+    let _driver = site.drive_aws(&aws, QUICK);
+    let (address, id) = site.obtain("web", "keep");
+    site.workload("vm", "web", &aws.interface("one/default"));
+    site.until_reason(IPAddress, &address, "Attached");
+    aws.plan(|call| {
+        (call.action == "DisassociateAddress")
+            .then_some(Fault::Refuse(403, "UnauthorizedOperation"))
+    });
+    site.delete(Service, "vm");
+    site.delete(IPAddressClaim, "web");
+    site.until_reason(IPAddress, &address, "StillAttached");
+    until("the claim is gone", || {
+        site.get(IPAddressClaim, "web").is_null()
+    });
+    site.patch(IPAddress, &address, &json!({"spec": {"claimRef": null}}));
+    assert_ne!(site.obtain("next", "keep").1, id);
+    aws.plan(|_| None);
+    site.until_phase(IPAddress, &address, "Available");
+    assert_eq!(aws.field(&id, "networkInterfaceId"), "");
 }
 
 #[test]

@@ -51,6 +51,25 @@ fn the_sweep_releases_an_orphan_after_the_grace_and_nothing_that_is_untagged_or_
 }
 
 #[test]
+fn an_orphan_that_is_detached_gets_the_whole_grace() {
+    let (aws, site) = (account(), Site::for_aws());
+    let (id, interface) = (orphan(&aws, &site), aws.interface("nobody"));
+    aws.act(&format!(
+        "AssociateAddress&AllocationId={id}&NetworkInterfaceId={interface}"
+    ));
+    let _driver = site.drive_aws(&aws, &format!("{QUICK} --sweep-grace 10s"));
+    let_sweeps_pass(&aws);
+    // The fifth survey was answered before the sixth began.
+    let seen_in_use = aws.calls("")[4].at;
+    aws.act(&format!(
+        "DisassociateAddress&AssociationId={}",
+        aws.field(&id, "associationId")
+    ));
+    until("it is swept", || aws.ids().is_empty());
+    assert!((aws.calls("ReleaseAddress")[0].at - seen_in_use).as_secs() >= 10);
+}
+
+#[test]
 fn two_clusters_with_equal_claim_names_never_touch_each_others_reservations() {
     // The second time somebody has copied the cluster id, too.
     for other in ["two", "one"] {

@@ -5,13 +5,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ipledger_core::api::{IPAddress, Kind, Service, ServiceSpec, Verdict};
+use ipledger_core::api::{AddressPhase, IPAddress, Kind, Service, ServiceSpec, Verdict};
 use ipledger_core::runtime::{Event, EventKind};
 use ipledger_core::store::{Part, StoreExt};
 
 use super::driver::{Stop, Turn};
 use super::pace::Scope;
-use super::standing::{Sighting, say};
+use super::standing::{Sighting, Standing, publish, say};
 use super::{
     Attachment, Failure, INTERFACE, ProviderDriver, ProviderError, Reservation, condition,
 };
@@ -105,6 +105,7 @@ impl Turn<'_> {
         );
         if let Err(stop) = self.call(&scope, on.take_off(id, &noted, attempt)).await {
             self.tell(address, self.complaint(&scope)).await?;
+            self.withhold(address, &noted).await?;
             return Err(stop);
         }
         tracing::info!(id, interface = noted, "a reservation is detached");
@@ -114,6 +115,24 @@ impl Turn<'_> {
         }
         self.relieve(Failure::InUse);
         self.forget_interface(address).await
+    }
+
+    /// Keeps an address from the next claim while its traffic may still reach the last one's machine.
+    async fn withhold(&mut self, address: &mut IPAddress, interface: &str) -> Result<(), Stop> {
+        if !matches!(
+            address.phase(),
+            Some(AddressPhase::Released | AddressPhase::Available)
+        ) {
+            return Ok(());
+        }
+        let message = format!(
+            "no claim gets it until it is detached from {interface}; the condition Attached says what hinders that"
+        );
+        let standing = Standing::Wrong(AddressPhase::Conflict, "StillAttached", message);
+        let on = self.on;
+        let edit =
+            |next: &mut IPAddress| publish(next, &standing, &on.options.cluster, on.clock.now());
+        self.report(address, edit).await.map(drop)
     }
 
     async fn forget_interface(&mut self, address: &mut IPAddress) -> Result<(), Stop> {

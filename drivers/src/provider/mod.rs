@@ -59,6 +59,9 @@ pub const NETBOX: Driver = Driver {
     finalizer: "netbox.drivers.local.sdn.cozystack.io/teardown",
 };
 
+/// The drivers of all providers.
+pub const ALL: [Driver; 3] = [AWS, NAUTOBOT, NETBOX];
+
 /// On an address that the driver allocated: `CLUSTER/ID`. Any other address is adopted, also a copy of this one that names
 /// another reservation or stands in another cluster.
 pub const ALLOCATED: &str = "provider.drivers.local.sdn.cozystack.io/allocated";

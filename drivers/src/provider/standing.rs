@@ -75,8 +75,8 @@ pub(super) fn judge(address: &IPAddress, sighting: &Sighting, options: &Options)
                 return Standing::Undecided;
             }
             let message = format!(
-                "the provider has no reservation {id}, and no other takes its place; check which account the driver uses, \
-                 or delete this address and its claim"
+                "the provider has no reservation {id}, and no other takes its place; check the account, and that the id is \
+                 spelled as the provider does, or delete this address and its claim"
             );
             return Standing::Wrong(AddressPhase::Lost, "NotAtProvider", message);
         }

@@ -12,6 +12,9 @@ use super::intent::Intent;
 use super::pace::Scope;
 use super::{Failure, ProviderDriver, Reservation};
 
+/// How much longer than the provider's delay a claim is remembered that nothing shows any more.
+const CLAIM_MEMORY: Duration = Duration::from_secs(24 * 3600);
+
 impl ProviderDriver {
     /// Takes in a survey, and returns the reservations of this cluster that have been unrecorded for the whole grace.
     fn overdue(
@@ -22,6 +25,11 @@ impl ProviderDriver {
     ) -> Vec<Reservation> {
         let mut view = self.view();
         view.sight(ids, &answer, now);
+        view.forget_claims(
+            &answer,
+            now,
+            self.options.delay.saturating_add(CLAIM_MEMORY),
+        );
         let recorded = view.recorded();
         view.sightings.retain(|id, _| recorded.contains(id));
         answer.retain(|one| {
@@ -38,6 +46,10 @@ impl ProviderDriver {
         view.unrecorded.retain(|id, _| unrecorded.contains(id));
         answer.retain(|one| {
             let since = view.unrecorded.entry(one.id.clone()).or_insert(now);
+            // One that somebody moves to another interface is idle for a moment.
+            if one.attachment.is_some() {
+                *since = now;
+            }
             now.saturating_sub(*since) >= self.options.grace
         });
         answer
@@ -64,7 +76,7 @@ impl ProviderDriver {
             .view()
             .all::<IPAddressClaimSpec>()
             .find(|claim| claim.uid() == owner.claim_uid);
-        let is_known = claim.is_some() || self.view().claim_uids.contains(&owner.claim_uid);
+        let is_known = claim.is_some() || self.view().claim_uids.contains_key(&owner.claim_uid);
         // Without the claim it takes a class that keeps nothing.
         let is_expendable = self.view().class_uids.contains(&owner.class_uid);
         if !is_known && !is_expendable {

@@ -46,8 +46,9 @@ pub(super) struct View {
     objects: Objects<Typed>,
     /// Claims and Services, each with an address that names it.
     named: BTreeSet<(Key, Key)>,
-    /// Of every claim that this process has seen with a note, deleted ones included.
-    pub(super) claim_uids: BTreeSet<String>,
+    /// Of every claim that this process has seen with a note, deleted ones included: since when neither the ledger nor a
+    /// reservation has shown it.
+    pub(super) claim_uids: BTreeMap<String, Option<Duration>>,
     /// Of every class that it has last seen with the policy `Delete`, deleted ones included.
     pub(super) class_uids: BTreeSet<String>,
     /// By the id of the reservation.
@@ -68,7 +69,7 @@ impl View {
             driver,
             objects: Objects::default(),
             named: BTreeSet::new(),
-            claim_uids: BTreeSet::new(),
+            claim_uids: BTreeMap::new(),
             class_uids: BTreeSet::new(),
             sightings: BTreeMap::new(),
             unrecorded: BTreeMap::new(),
@@ -102,7 +103,7 @@ impl View {
             .after::<IPAddressClaimSpec>()
             .filter(|claim| Intent::of(self.driver, claim).is_some());
         self.claim_uids
-            .extend(noted.map(|claim| claim.uid().to_owned()));
+            .extend(noted.map(|claim| (claim.uid().to_owned(), None)));
         if key.kind == Kind::Service {
             concerned.extend(self.naming(key).iter().map(|address| address.key()));
         }
@@ -182,6 +183,24 @@ impl View {
             let sighting = Sighting::after(self.sightings.get(id), found.get(id).copied(), now);
             self.sightings.insert(id.clone(), sighting);
         }
+    }
+
+    /// Forgets the claims that neither the ledger nor a survey has shown for so long.
+    pub(super) fn forget_claims(&mut self, survey: &[Reservation], now: Duration, after: Duration) {
+        let living = self
+            .objects
+            .of_kind(Kind::IPAddressClaim)
+            .map(|claim| claim.meta().uid.as_str());
+        let tagged = survey
+            .iter()
+            .filter_map(|one| Some(one.owner.as_ref()?.claim_uid.as_str()));
+        let shown: BTreeSet<&str> = living.chain(tagged).collect();
+        self.claim_uids.retain(|uid, since| {
+            *since = since
+                .or(Some(now))
+                .filter(|_| !shown.contains(uid.as_str()));
+            since.is_none_or(|since| now.saturating_sub(since) < after)
+        });
     }
 
     /// Where the provider `attaches`, it alone knows what is used; elsewhere a workload in the ledger counts, too.

@@ -7,6 +7,7 @@ use ipledger_core::api::{
     ObjectMeta, ReclaimPolicy, Timestamp, names,
 };
 use ipledger_core::net::Ip;
+use ipledger_drivers::provider;
 use ipledger_drivers::range::{self, Rest};
 use tokio::time::{Instant, sleep};
 
@@ -69,6 +70,15 @@ pub(super) async fn run(
         let written = match client.find_as::<IPAddressSpec>(&key).await? {
             None => {
                 let class = class_for(client, ip, class).await?;
+                if provider::ALL
+                    .iter()
+                    .any(|driver| driver.name == class.spec.provisioner)
+                {
+                    return Err(CliError::Usage(format!(
+                        "class {} has only addresses that its provider holds; reserve {ip} there, and adopt it with `ipledger import aws` or spec.source.providerRef.id",
+                        class.metadata.name
+                    )));
+                }
                 client.create_as(&new(ip, &class, purpose)).await
             }
             Some(address) => {
