@@ -144,6 +144,21 @@ def metallb_kubectl(hosts, folder):
     return [text(folder / "metallb.yaml", "".join(["apiVersion: v1\nitems:\n", *pools, *services, "kind: List\n"]))]
 
 
+def with_merged_cells(folder):
+    """Three addresses that begin in column B. One note is merged over the first two."""
+    new, old = openpyxl.Workbook(), xlwt.Workbook()
+    sheet = old.add_sheet("Plan", cell_overwrite_ok=True)
+    for y, row in enumerate([["IP", "Note"], ["10.0.0.1/24", "storage"], ["10.0.0.2/24"], ["10.0.0.3/24"]]):
+        new.active.append([None, *row])
+        for x, cell in enumerate(row, 1):
+            sheet.write(y, x, cell)
+    new.active.merge_cells("C2:C3")
+    sheet.write_merge(1, 2, 2, 2, "storage")
+    new.save(folder / "merged.xlsx")
+    old.save(folder / "merged.xls")
+    return folder / "merged.xlsx", folder / "merged.xls"
+
+
 # The name of each begins with the source that reads it.
 MAIN = [csv_from_excel, netbox_all_data, phpipam_dump, metallb_kubectl]
 OTHERS = [csv_workbook, netbox_api, phpipam_data_sets, phpipam_api]

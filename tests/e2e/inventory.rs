@@ -178,7 +178,7 @@ fn what_is_not_clearly_free_is_not_handed_out() {
 
 #[test]
 fn an_address_under_an_unknown_title_is_kept_from_claims() {
-    let sheet = "Subnet,Adresse,Host,iLO,DNS\n10.0.0.0/24,10.0.0.2,a,10.0.0.3,9.9.9.9";
+    let sheet = "Subnet,Adresse,Host,iLO,DNS\n10.0.0.0/24,10.0.0.2,a,BMC - 10.0.0.3,9.9.9.9";
     assert_plan(
         &Ledger::new(),
         "csv",
@@ -196,6 +196,37 @@ fn ranges_and_addresses_beside_a_subnet_are_kept_from_claims() {
         "3 addresses",
     ];
     assert_plan(&Ledger::new(), "csv --blank-is-free", sheet, &kept);
+}
+
+#[test]
+fn a_dhcp_pool_is_left_out_however_it_is_written_and_nothing_else_is() {
+    let ledger = Ledger::new();
+    let excludes = |(titles, cells): (&str, &str)| {
+        let sheet = format!("Subnet,{titles}\n10.0.0.0/24,{cells}");
+        import(&ledger, "csv --dry-run", sheet).contains("10.0.0.100-10.0.0.200")
+    };
+    for pool in [
+        ("DHCP", "10.0.0.100 to 10.0.0.200"),
+        ("DHCP", "10.0.0.100 – 200"),
+        ("DHCP", "100-200"),
+        ("Pool", ".100 - .200"),
+        ("Notes", "DHCP from 10.0.0.100 to .200"),
+        ("Dynamic", "10.0.0.100..10.0.0.200"),
+        ("IP,To", "10.0.0.100,10.0.0.200"),
+        ("Pool start,Pool end", "10.0.0.100,10.0.0.200"),
+    ] {
+        assert!(excludes(pool), "{pool:?}");
+    }
+    for other in [
+        ("Usable range", "10.0.0.100 - 10.0.0.200"),
+        ("First usable,Last usable", "10.0.0.100,10.0.0.200"),
+        ("VLAN range", "100-200"),
+        ("Notes", "10.0.0.100 - 200 users"),
+        ("IP,Forwards to", "10.0.0.100,10.0.0.200"),
+        ("Notes", "moved from 10.0.0.100 to 10.0.0.200"),
+    ] {
+        assert!(!excludes(other), "{other:?}");
+    }
 }
 
 #[test]
@@ -276,6 +307,7 @@ fn metallb_pools_keep_their_names_and_services_their_namespaces() {
     let manifests = "kind: IPAddressPool\nmetadata: {name: edge}\nspec: {addresses: [10.0.0.250 - 10.0.1.5], avoidBuggyIPs: true}\n---\n\
         kind: Service\nmetadata: {name: a, namespace: shop}\nstatus: {loadBalancer: {ingress: [{ip: 10.0.1.1}]}}\n---\n\
         kind: Service\nmetadata: {name: b, annotations: {metallb.io/loadBalancerIPs: 10.0.1.2}}\n---\n\
+        kind: Service\nmetadata: {name: vpn}\nspec: {loadBalancerClass: other, loadBalancerIP: 100.64.0.1}\n---\n\
         kind: Service\nmetadata: {name: c}\nspec: {loadBalancerIP: 10.0.1.1, externalIPs: [10.0.1.3]}\n";
     let lines = [
         "edge 3 10.0.0.250-10.0.1.5 without 10.0.0.255-10.0.1.0",

@@ -5,7 +5,7 @@
 //! | what do all sources come down to? | `model.rs` |
 //! | which encodings, separators and workbooks are read? | `sheets.rs` |
 //! | where is the header, and which rows are data? | `tables.rs`, `columns.rs` |
-//! | what does a row mean? | `record.rs`, `cells.rs` |
+//! | what does a row mean? | `record.rs`, `cells.rs`, `mentions.rs` |
 //! | how are API responses and MetalLB's objects read? | `json.rs`, `metallb.rs` |
 //! | which classes are made, and what overlaps? | `classes.rs`, `owners.rs` |
 //! | which addresses and claims are made, and what conflicts? | `plan.rs` |
@@ -15,6 +15,7 @@ mod cells;
 mod classes;
 mod columns;
 mod json;
+mod mentions;
 mod metallb;
 mod model;
 mod owners;

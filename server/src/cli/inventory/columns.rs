@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use clap::ValueEnum;
 
-use super::cells::{addresses_in, looks_like_address, word};
+use super::cells::{looks_like_address, word};
+use super::mentions;
 use super::model::{Reading, Source};
 use super::record::Record;
 use super::sheets::Row;
@@ -122,6 +123,8 @@ pub(super) struct Header {
     columns: Vec<(usize, Column, usize)>,
     /// The titles of the other columns, by position.
     pub(super) unused: BTreeMap<usize, String>,
+    /// The titles of all columns, by position.
+    titles: BTreeMap<usize, String>,
     width: Option<usize>,
 }
 
@@ -134,6 +137,7 @@ impl Header {
         let mut header = Header {
             columns: Vec::new(),
             unused: BTreeMap::new(),
+            titles: row.cells.clone(),
             width: row.width,
         };
         for (position, title) in &row.cells {
@@ -156,10 +160,11 @@ impl Header {
     }
 
     /// That of a plain list of addresses.
-    pub(super) fn of_list() -> Header {
+    pub(super) fn of_list(position: usize) -> Header {
         Header {
-            columns: vec![(0, Column::Address, 0)],
+            columns: vec![(0, Column::Address, position)],
             unused: BTreeMap::new(),
+            titles: BTreeMap::new(),
             width: None,
         }
     }
@@ -196,6 +201,11 @@ impl Header {
                 ));
             }
         }
+        let own = values
+            .values()
+            .find(|text| looks_like_address(text))
+            .cloned()
+            .unwrap_or_default();
         let mut record = Record::new(row.at.clone(), values);
         for (position, cell) in &row.cells {
             if record
@@ -208,7 +218,7 @@ impl Header {
                     .get(position)
                     .map_or("a remark on", String::as_str);
                 record.mentions.extend(
-                    addresses_in(cell)
+                    mentions::in_cell(row, *position, &self.titles, &own)
                         .into_iter()
                         .map(|text| (title.to_owned(), text)),
                 );

@@ -166,13 +166,11 @@ impl Reader<'_> {
             self.fault(metadata, format!("namespace `{namespace}`: {e}; rename it"))
         })?;
         let key = Key::claim(namespace, self.name(metadata)?);
+        let user = format!("Service {namespace}/{}", key.name);
         for item in items(at(node, &["spec", "externalIPs"])) {
             let ip = Ip::parse(&written(item)).map_err(|e| self.fault(item, e))?;
-            self.inventory.mention(
-                &self.file.line(item.line),
-                ip,
-                &format!("Service {namespace}/{}", key.name),
-            );
+            self.inventory
+                .mention(&self.file.line(item.line), ip, &user);
         }
         let ingress = items(at(node, &["status", "loadBalancer", "ingress"]));
         let held: Vec<&Node> = ingress.iter().filter_map(|entry| entry.get("ip")).collect();
@@ -185,11 +183,21 @@ impl Reader<'_> {
                 Use::Reserved(key),
             ),
         };
+        // The address of another load balancer matters only if it lies in a pool.
+        let class = at(node, &["spec", "loadBalancerClass"]).and_then(Node::text);
+        let is_foreign = class.is_some_and(|class| !class.contains("metallb"))
+            && annotation(metadata, "ip-allocated-from-pool").is_none();
         for node in nodes {
             for text in written(node).split_terminator(',') {
+                let ip = Ip::parse(text.trim()).map_err(|e| self.fault(node, e))?;
+                if is_foreign {
+                    self.inventory
+                        .mention(&self.file.line(node.line), ip, &user);
+                    continue;
+                }
                 self.inventory.entries.push(Entry {
                     at: self.file.line(node.line),
-                    ip: Ip::parse(text.trim()).map_err(|e| self.fault(node, e))?,
+                    ip,
                     used: used.clone(),
                     class: None,
                     description: String::new(),

@@ -169,6 +169,16 @@ impl Record {
                 ip,
                 format!("{title} {}", self.get(Column::Name)).trim_end(),
             ),
+            // No range after all, as in "10.0.0.9 - db".
+            (None, _) if text.contains('-') => {
+                for end in text.split('-').filter(|end| looks_like_address(end)) {
+                    self.add_mention(title, end, inventory);
+                }
+                let text = format!(
+                    "{text} is not read as a range; if it is one, write both ends whole, the lower one first"
+                );
+                inventory.findings.warn(&self.at, text);
+            }
             _ => {
                 let text = format!(
                     "{text} is not imported; to keep it from claims, give it a row with status excluded"

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Cursor;
 use std::panic;
 
-use calamine::{Data, Reader, Sheets};
+use calamine::{Data, Dimensions, Reader, Sheets};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 use super::cells::{clean, looks_like_address};
@@ -162,11 +162,17 @@ fn sheet(
         }
     } else {
         let grid = book.worksheet_range(name)?;
-        let (top, _) = grid.start().unwrap_or_default();
+        let (top, left) = grid.start().unwrap_or_default();
         for (row, column, value) in grid.used_cells() {
-            put(top as usize + row, column, value);
+            put(top as usize + row, left as usize + column, value);
         }
     }
+    let merged = match book {
+        Sheets::Xlsx(book) => book.merge_cells_by_sheet_name(name)?,
+        Sheets::Xls(book) => book.merge_cells_by_sheet_name(name)?,
+        _ => Vec::new(),
+    };
+    merged.iter().for_each(|area| fill_down(&mut rows, area));
     let place = Place::file(&format!("{file}[{name}]"));
     let row = |(index, cells): (usize, _)| Row {
         at: place.line(index as u64 + 1),
@@ -174,4 +180,19 @@ fn sheet(
         width: None,
     };
     Ok(rows.into_iter().map(row).collect())
+}
+
+/// A cell that is merged over several addresses speaks of each. Without it the lower ones would look unused.
+fn fill_down(rows: &mut BTreeMap<usize, BTreeMap<usize, String>>, area: &Dimensions) {
+    let (top, column) = (area.start.0 as usize, area.start.1 as usize);
+    let text = rows.get(&top).and_then(|row| row.get(&column));
+    // An address or network is to be read once.
+    let Some(text) = text.filter(|text| !looks_like_address(text)).cloned() else {
+        return;
+    };
+    for (_, row) in rows.range_mut(top..=top.max(area.end.0 as usize)) {
+        if row.values().any(|cell| looks_like_address(cell)) {
+            row.entry(column).or_insert_with(|| text.clone());
+        }
+    }
 }

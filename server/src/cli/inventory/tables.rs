@@ -43,7 +43,7 @@ fn read_sheet(
     unused: &mut BTreeSet<String>,
     inventory: &mut Inventory,
 ) -> bool {
-    let mut header = is_list(sheet).then(Header::of_list);
+    let mut header = column_of_list(sheet).map(Header::of_list);
     for row in sheet {
         // A heading or a host that happens to be called "Network" starts no new table.
         let is_new = |new: &Header| {
@@ -114,12 +114,12 @@ fn read_row(row: &Row, header: &Header, reading: Reading<'_>, inventory: &mut In
     }
 }
 
-/// Whether the sheet is one column of addresses without a header.
-fn is_list(sheet: &Sheet) -> bool {
-    let mut rows = sheet.iter().filter(|row| !is_comment(row)).peekable();
-    rows.peek()
-        .is_some_and(|row| row.cells.values().all(|cell| looks_like_address(cell)))
-        && rows.all(|row| row.cells.keys().eq([&0]))
+/// The position of the only column, if the sheet is a list of addresses without a header.
+fn column_of_list(sheet: &Sheet) -> Option<usize> {
+    let mut rows = sheet.iter().filter(|row| !is_comment(row));
+    let (position, first) = rows.clone().next()?.cells.first_key_value()?;
+    let is_list = looks_like_address(first) && rows.all(|row| row.cells.keys().eq([position]));
+    is_list.then_some(*position)
 }
 
 /// A row whose first cell is `#7` or `#REF!` is data, if another cell is an address.
