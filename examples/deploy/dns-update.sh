@@ -13,7 +13,10 @@ exec 9>"$state.lock"
 flock 9
 
 ipledger export dns "$@" >"$state.new"
-[ -s "$state.new" ] || { echo "$0: the export is empty, so nothing is sent; check the namespace" >&2; exit 1; }
+if [ ! -s "$state.new" ] && [ -s "$state" ] && [ "${DELETE_ALL:-}" != yes ]; then
+    echo "$0: the export is empty; check the namespace, or set DELETE_ALL=yes if the last claim is gone" >&2
+    exit 1
+fi
 touch "$state" "$state.unsure"
 # After an update that failed half-way, any of its records may or may not be in the zone.
 comm -3 "$state" "$state.new" | tr -d '\t' | sort -u -o "$state.unsure" - "$state.unsure"

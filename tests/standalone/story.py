@@ -160,6 +160,9 @@ def what_is_given_back_leaves_interface_ledger_and_dns():
     nobody_is_renumbered()
     follow("Dynamic updates")
     same([dig(name) for name in ("shop", "db", "own")], ["", "10.20.0.4", "192.0.2.1"])
+    for delete_all, left in (("no", "10.20.0.4"), ("yes", "")):
+        on("ops", f"export DELETE_ALL={delete_all}\n{BLOCKS['Dynamic updates'][0].rstrip()} -n empty", check=False)
+        same([dig("db"), dig("own")], [left, "192.0.2.1"])
 
 
 @step
