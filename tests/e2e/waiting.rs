@@ -1,12 +1,14 @@
 //! Claims that wait for an address, and what becomes of them when one is free.
 
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tempfile::tempdir;
 
-use ipledger_tests::program::{Claim, Server, api, claim, class, wait_for};
+use ipledger_tests::program::{Claim, Server, api, binary, claim, class, serve, wait_for};
 
 use crate::commands::Ledger;
 
@@ -183,4 +185,39 @@ fn wait_ends_with_the_change_that_it_waits_for_or_says_what_is_missing() {
         ledger.prints("delete claim web");
     });
     ledger.prints("wait address 10.0.0.1 --for phase=Released");
+}
+
+#[test]
+fn a_command_that_waits_for_an_address_outlasts_a_restart_of_the_server() {
+    let folder = tempdir().unwrap();
+    let file = folder.path().join("l.db");
+    let server = Server::start(&file, &[]);
+    create(
+        &server,
+        "ipaddressclasses",
+        &class("one", &["192.0.2.1"], "Delete"),
+    );
+    assert!(
+        server
+            .cli(&["claim", "first", "--class=one", "--wait"])
+            .status
+            .success()
+    );
+    let mut waiter = Command::new(binary())
+        .args(["claim", "second", "--class=one", "--wait", "--timeout=120"])
+        .env("IPLEDGER_SERVER", &server.url)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut said = BufReader::new(waiter.stderr.take().unwrap()).lines();
+    assert!(said.any(|line| line.unwrap().contains("waits")));
+    let port = server.port();
+    server.kill();
+    std::thread::sleep(Duration::from_millis(300));
+    let mut again = serve(port);
+    again.arg("--db").arg(&file);
+    let server = Server::launch(again, port);
+    server.cli(&["release", "first"]);
+    assert_eq!(waiter.wait_with_output().unwrap().stdout, b"192.0.2.1\n");
 }

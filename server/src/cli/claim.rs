@@ -298,9 +298,12 @@ async fn settle(
             terminal.note(&format!("{} waits: {reason}", plain_name(&key)));
         }
         sleep(POLL).await;
-        match client.find_as(&key).await? {
-            Some(next) if next.uid() == claim.uid() => claim = next,
-            _ => {
+        match client.find_as(&key).await {
+            Ok(Some(next)) if next.uid() == claim.uid() => claim = next,
+            // The server may be restarting.
+            Err(e) if e.is_retryable() && limit.is_some_and(|limit| start.elapsed() < limit) => {}
+            Err(e) => return Err(e.into()),
+            Ok(_) => {
                 let text = format!("{} was deleted meanwhile", plain_name(&key));
                 return Err(CliError::Missing(text));
             }
