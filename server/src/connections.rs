@@ -1,10 +1,12 @@
 //! The connections of an HTTP server, as `axum::serve` has them, with TLS, and bounded: neither a stop nor anybody else waits for
 //! clients that have begun a request and do not go on, or do not read what they have asked for.
 
+mod long_head;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
@@ -28,6 +30,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::access::fingerprint;
 use crate::api::Peer;
+use long_head::Explained;
 
 /// How long the rest of a request may still take to arrive once the server stops: those who wait for
 /// the stop should not wait for clients that say nothing.
@@ -222,14 +225,17 @@ async fn answer(
         routes: TowerToHyperService::new(routes),
         peer,
     };
-    let mut connection = pin!(http.serve_connection(TokioIo::new(socket), service));
+    let mut socket = Explained::new(socket);
+    let mut connection = http.serve_connection(TokioIo::new(&mut socket), service);
     let ended = tokio::select! {
-        ended = connection.as_mut() => ended,
+        ended = &mut connection => ended,
         () = stopped(stop) => {
-            connection.as_mut().graceful_shutdown();
-            connection.await
+            Pin::new(&mut connection).graceful_shutdown();
+            (&mut connection).await
         }
     };
+    drop(connection);
+    let _ = socket.finish().await;
     if let Err(error) = ended {
         tracing::trace!(%error, "a connection broke");
     }

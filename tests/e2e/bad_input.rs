@@ -200,3 +200,14 @@ fn a_manifest_may_come_from_a_folder_with_spaces() {
     );
     assert!(String::from_utf8_lossy(&out.stdout).contains("ipaddressclaim/default/good created"));
 }
+
+#[test]
+fn a_request_head_that_is_too_long_is_told_the_limit() {
+    let ledger = crate::commands::Ledger::new();
+    for length in [40_000, 1_000_000] {
+        let path = format!("/api?labelSelector={}", "a".repeat(length));
+        let (code, status) = ledger.server.ask("GET", &path, None).unwrap();
+        assert_eq!(code, 431);
+        assert!(status["message"].as_str().unwrap().contains("16 KiB"));
+    }
+}

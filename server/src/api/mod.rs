@@ -24,8 +24,7 @@
 //!
 //! # Caveats
 //! * A namespace is made with its first object.
-//! * The head of a request that hyper refuses (no HTTP: 400; a URI of more than 64 KiB: 414; more than
-//!   100 headers or 16 KiB: 431) is answered without a body, and nothing of ours sees it.
+//! * A request that is no HTTP (400) is answered without a body, and nothing of ours sees it.
 //! * A watch ends when its client reads too slowly for the store's buffer. The socket of a client
 //!   that does not read at all is left to the connection's own limits.
 
