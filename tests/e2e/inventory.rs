@@ -212,6 +212,12 @@ fn a_dhcp_pool_is_left_out_however_it_is_written_and_nothing_else_is() {
         ("Pool", ".100 - .200"),
         ("Notes", "DHCP from 10.0.0.100 to .200"),
         ("Dynamic", "10.0.0.100..10.0.0.200"),
+        ("DHCP", "yes (10.0.0.100 to 10.0.0.200)"),
+        ("DHCPv4", "from 100 to 200"),
+        ("Notes", "DHCP - .100-.200 until May"),
+        ("Notes (free text)", "DHCP:10.0.0.100-10.0.0.200 - clients"),
+        ("PoolStart,PoolStop", "100,200"),
+        ("From,To", "10.0.0.100/24,10.0.0.200/24"),
         ("IP,To", "10.0.0.100,10.0.0.200"),
         ("Pool start,Pool end", "10.0.0.100,10.0.0.200"),
     ] {
@@ -223,10 +229,23 @@ fn a_dhcp_pool_is_left_out_however_it_is_written_and_nothing_else_is() {
         ("VLAN range", "100-200"),
         ("Notes", "10.0.0.100 - 200 users"),
         ("IP,Forwards to", "10.0.0.100,10.0.0.200"),
-        ("Notes", "moved from 10.0.0.100 to 10.0.0.200"),
+        ("Notes", "DHCP server moved from 10.0.0.100 to 10.0.0.200"),
+        ("Notes", "DHCP for VLAN 100-200"),
     ] {
         assert!(!excludes(other), "{other:?}");
     }
+    let sheet = "Subnet,Host range,Gateway (first usable)\n10.0.0.0/24,10.0.0.1 - 10.0.0.254,10.0.0.1\n\
+        10.0.1.0/24 - DHCP 10.0.1.5 to 10.0.1.9.";
+    assert_plan(
+        &ledger,
+        "csv",
+        sheet,
+        &[
+            "without 10.0.0.0, 10.0.0.255",
+            "10.0.1.5-10.0.1.9",
+            "1 address",
+        ],
+    );
 }
 
 #[test]

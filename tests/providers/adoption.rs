@@ -110,7 +110,14 @@ fn what_one_cluster_has_adopted_is_left_alone_by_another_until_it_is_given_up() 
 #[test]
 fn an_ip_that_was_not_adopted_cannot_be_reserved_in_the_class_of_a_provider() {
     let site = Site::for_aws();
-    let (code, said) = site.run("", "reserve 192.0.2.9 --class keep --for web");
-    assert!(code == 2 && said.contains("adopt"), "{said}");
+    let list = site.folder.path().join("list");
+    std::fs::write(&list, "192.0.2.9").unwrap();
+    for words in [
+        "reserve 192.0.2.9 --for web",
+        &format!("import csv {}", list.display()),
+    ] {
+        let (code, said) = site.run("", &format!("{words} --class keep"));
+        assert!(code == 2 && said.contains("adopt"), "{said}");
+    }
     assert!(site.all(IPAddress).is_empty());
 }

@@ -70,15 +70,7 @@ pub(super) async fn run(
         let written = match client.find_as::<IPAddressSpec>(&key).await? {
             None => {
                 let class = class_for(client, ip, class).await?;
-                if provider::ALL
-                    .iter()
-                    .any(|driver| driver.name == class.spec.provisioner)
-                {
-                    return Err(CliError::Usage(format!(
-                        "class {} has only addresses that its provider holds; reserve {ip} there, and adopt it with `ipledger import aws` or spec.source.providerRef.id",
-                        class.metadata.name
-                    )));
-                }
+                takes_new_address(&class, ip).map_err(CliError::Usage)?;
                 client.create_as(&new(ip, &class, purpose)).await
             }
             Some(address) => {
@@ -168,6 +160,20 @@ async fn waiting_for(client: &Client, ip: Ip) -> Result<Option<(Key, String)>, C
         }
     }
     Ok(None)
+}
+
+/// Refuses a plain record in the class of a provider, which would not know of it and could hand the IP out again.
+pub(super) fn takes_new_address(class: &IPAddressClass, ip: Ip) -> Result<(), String> {
+    match provider::ALL
+        .map(|driver| driver.name)
+        .contains(&class.spec.provisioner.as_str())
+    {
+        true => Err(format!(
+            "class {} has only addresses that its provider holds; reserve {ip} there, and adopt it with `ipledger import aws` or spec.source.providerRef.id",
+            class.metadata.name
+        )),
+        false => Ok(()),
+    }
 }
 
 fn new(ip: Ip, class: &IPAddressClass, purpose: &Purpose) -> IPAddress {

@@ -10,8 +10,6 @@ use super::model::Source;
 pub(in crate::cli) const FORMULA: [char; 5] = ['=', '+', '-', '@', '\''];
 /// What people and tools write for "nothing".
 const NOTHING: [&str; 8] = ["-", "--", "–", "—", "n/a", "none", "null", "\\n"];
-/// Words that say that a range is meant.
-pub(super) const RANGE_WORDS: [&str; 4] = ["dhcp", "pool", "range", "reserved"];
 
 /// A cell on one line, without padding, invisible characters and the marks that keep a spreadsheet from converting it.
 pub(super) fn clean(cell: &str) -> String {
@@ -59,34 +57,23 @@ pub(super) fn looks_like_address(text: &str) -> bool {
         || first.parse::<Ipv6Addr>().is_ok()
 }
 
-/// The text with a plain dash between the ends of each range.
-pub(super) fn dashed(text: &str) -> String {
-    let text = text.to_lowercase();
-    // "Moved from A to B" and "NAT A to B" are about two addresses.
-    let is_prose = text.starts_with(char::is_alphabetic)
-        && !text.split(' ').next().is_some_and(looks_like_address)
-        && !RANGE_WORDS.iter().any(|word| text.contains(word));
-    let words = [" to ", " bis ", " through ", " until "];
-    let words = words.into_iter().filter(|_| !is_prose);
-    let marks = words.chain(["–", "—", "…", "...", "..", "~", " -", "- "]);
-    marks.fold(text, |text, mark| text.replace(mark, "-"))
+/// The addresses and networks in a text, also those in URLs, ranges and prose.
+pub(super) fn addresses_in(text: &str) -> Vec<String> {
+    let text = text.replace("://", " ");
+    let words = text.split(|c: char| !c.is_ascii_hexdigit() && !".:/".contains(c));
+    let words = words
+        .flat_map(without_port)
+        .map(|word| word.trim_matches(['.', '/']));
+    words
+        .filter(|word| looks_like_address(word))
+        .map(str::to_owned)
+        .collect()
 }
 
-/// The addresses, networks and ranges in a text, also those in URLs and prose.
-pub(super) fn addresses_in(text: &str) -> Vec<String> {
-    let text = dashed(text).replace("://", " ");
-    let words = text.split(|c: char| !c.is_ascii_hexdigit() && !".:/-".contains(c));
-    // Beside an IPv4 address, a colon sets off a port or a label.
-    let words = words.flat_map(|word| word.split(move |c: char| c == ':' && word.contains('.')));
-    let words = words.map(|word| word.trim_matches(['.', '/', '-']));
-    // The end of a label may pass for hexadecimal digits, as in "iDRAC - 10.0.0.5".
-    let without_label = |word| {
-        let mut tails = std::iter::successors(Some(word), |rest: &&str| {
-            Some(rest.split_once(['-', '/'])?.1)
-        });
-        tails.find(|rest| looks_like_address(rest))
-    };
-    words.filter_map(without_label).map(str::to_owned).collect()
+/// Splits a word at its colons if it has an IPv4 address, beside which they set off a port or a label.
+pub(super) fn without_port(word: &str) -> impl Iterator<Item = &str> {
+    let is_v4 = word.trim_end_matches('.').contains('.');
+    word.split(move |c: char| c == ':' && is_v4)
 }
 
 pub(super) fn is_yes(text: &str) -> bool {

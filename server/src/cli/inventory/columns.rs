@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use clap::ValueEnum;
 
-use super::cells::{looks_like_address, word};
-use super::mentions;
+use super::cells::{looks_like_address, with_mask, word};
+use super::mentions::{self, Mention};
 use super::model::{Reading, Source};
 use super::record::Record;
 use super::sheets::Row;
@@ -206,6 +206,8 @@ impl Header {
             .find(|text| looks_like_address(text))
             .cloned()
             .unwrap_or_default();
+        let mask = values.get(&Column::Mask).map_or("", String::as_str);
+        let own = with_mask(&own, mask).unwrap_or(own);
         let mut record = Record::new(row.at.clone(), values);
         for (position, cell) in &row.cells {
             if record
@@ -217,13 +219,24 @@ impl Header {
                     .unused
                     .get(position)
                     .map_or("a remark on", String::as_str);
-                record.mentions.extend(
-                    mentions::in_cell(row, *position, &self.titles, &own)
-                        .into_iter()
-                        .map(|text| (title.to_owned(), text)),
-                );
+                let found = self.mentions(row, *position, &own).into_iter().flatten();
+                record
+                    .mentions
+                    .extend(found.map(|mention| (title.to_owned(), mention)));
             }
         }
         Ok(record)
+    }
+
+    /// What a cell names, together with its left neighbour if the two are the ends of a range.
+    fn mentions(&self, row: &Row, position: usize, own: &str) -> Option<Vec<Mention>> {
+        let title = |at| self.titles.get(&at).map_or("", String::as_str);
+        let mut cell = row.cells.get(&position)?.clone();
+        if let Some((left, first)) = row.cells.range(..position).next_back()
+            && mentions::are_ends(title(*left), title(position))
+        {
+            cell = format!("{first}-{cell}");
+        }
+        Some(mentions::in_cell(title(position), &cell, own))
     }
 }

@@ -1,78 +1,138 @@
 //! Addresses and ranges in the other cells of a row, such as a management port or a DHCP pool. They are kept from claims.
 
-use std::collections::BTreeMap;
+use ipledger_core::net::IpRange;
 
-use super::cells::{RANGE_WORDS, addresses_in, dashed, looks_like_address};
-use super::sheets::Row;
+use super::cells::{self, addresses_in, looks_like_address, word};
 
-/// Words of a title whose column only spells the network out, or names its free part.
-const NOT_TAKEN: [&str; 5] = ["usable", "useable", "assignable", "free", "available"];
+/// Words that say that a range is taken.
+const POOL: [&str; 4] = ["dhcp", "pool", "dynamic", "reserved"];
+/// Words that may stand between one of those and its range.
+const FILLERS: [&str; 5] = ["-", "range", "is", "from", "von"];
+/// Words between the ends of a range.
+const LINKS: [&str; 5] = ["-", "to", "until", "through", "bis"];
 
-/// The addresses and ranges that the cell at this position names. `own` is the address or network of the row.
-pub(super) fn in_cell(
-    row: &Row,
-    position: usize,
-    titles: &BTreeMap<usize, String>,
-    own: &str,
-) -> Vec<String> {
-    let text = |of: &BTreeMap<usize, String>, at: usize| of.get(&at).cloned().unwrap_or_default();
-    let (title, mut cell) = (text(titles, position), text(&row.cells, position));
-    if has_word(&title, &NOT_TAKEN) && !has_word(&title, &["dhcp", "not"]) {
+/// Something that a cell names.
+pub(super) enum Mention {
+    Range(IpRange),
+    /// Usually an address. Anything else is reported as not imported.
+    Text(String),
+}
+
+/// The addresses and ranges in a cell under this title. `own` is the address or network of its row.
+pub(super) fn in_cell(title: &str, cell: &str, own: &str) -> Vec<Mention> {
+    let (title, cell) = (word(title), cell.to_lowercase());
+    let speaks_of_pool = is_pool(&title) || is_pool(&cell);
+    if shows_what_is_free(&title) && !speaks_of_pool {
         return Vec::new();
     }
-    let mut found = addresses_in(&cell);
-    if let Some(left) = position.checked_sub(1)
-        && ends_a_range(&text(titles, left), &title)
-    {
-        cell = format!("{}-{cell}", text(&row.cells, left));
-        found.extend(addresses_in(&cell));
-    }
-    // Without a dot or a word that says so, `10-20` may be ports or rack units.
-    let is_range = has_word(&title, &["dhcp"]) || has_word(&cell, &["dhcp"]);
-    let may_be_range = is_range || has_word(&title, &RANGE_WORDS) || has_word(&cell, &RANGE_WORDS);
-    let cell = dashed(&cell);
-    let words = cell.split(|c: char| !c.is_alphanumeric() && !".-".contains(c));
-    let short = words.filter(|word| is_range || (may_be_range && word.starts_with('.')));
-    found.extend(short.filter_map(|word| completed(word, own)));
-    // "10.0.0.9 - 24 ports" is no range either.
-    let whole = |text: String| {
-        with_whole_end(&text)
-            .filter(|_| may_be_range || text == cell)
-            .unwrap_or(text)
+    let marks = ["-", "–", "—", "…", "...", "..", "~"];
+    let spaced = marks
+        .iter()
+        .fold(cell.clone(), |text, mark| text.replace(mark, " - "));
+    let words = spaced.split(|c: char| !c.is_alphanumeric() && !".:/-".contains(c));
+    let words = Vec::from_iter(
+        words
+            .flat_map(cells::without_port)
+            .filter(|word| !word.is_empty()),
+    );
+    let ranges =
+        Vec::from_iter((0..words.len()).filter_map(|at| range_at(&words, at, &title, own)));
+
+    let mut found = addresses_in(&spaced);
+    found.retain(|text| {
+        !cells::host(text).is_ok_and(|ip| ranges.iter().any(|range| range.contains(ip)))
+    });
+    // All but the first address, the gateway and the last one: such a range only spells the network out.
+    let network = cells::surrounding(own).ok().map(|item| item.range);
+    let is_all = |range: &IpRange| {
+        network.is_some_and(|all| {
+            all.size() > 2 && all.common(range) == Some(*range) && all.size() - range.size() <= 3
+        })
     };
-    found.into_iter().map(whole).collect()
+    let taken = ranges
+        .iter()
+        .filter(|range| speaks_of_pool || !is_all(range));
+    // Fewer digits are a flag, or the first of two columns.
+    if found.is_empty()
+        && ranges.is_empty()
+        && is_pool(&title)
+        && cell.matches(char::is_numeric).count() > 3
+    {
+        found.push(cell);
+    }
+    found
+        .into_iter()
+        .map(Mention::Text)
+        .chain(taken.copied().map(Mention::Range))
+        .collect()
 }
 
-fn has_word(text: &str, words: &[&str]) -> bool {
-    let mut all = text.split(|c: char| !c.is_alphabetic());
-    all.any(|word| words.contains(&word.to_lowercase().as_str()))
+/// Whether two neighbouring columns hold the ends of a range. "Forwards to" and "Back end" end none.
+pub(super) fn are_ends(left: &str, right: &str) -> bool {
+    let (left, right) = (word(left), word(right));
+    let starts = ["from", "start", "first", "begin", "von"];
+    let has_start = starts.iter().any(|start| left.contains(start));
+    let ends = ["to", "end", "last", "stop", "until", "bis"];
+    ends.iter()
+        .any(|end| right == *end || has_start && right.contains(end))
 }
 
-/// "Forwards to" and "Back end" end no range.
-fn ends_a_range(left: &str, title: &str) -> bool {
-    let ends = ["to", "end", "last", "until", "bis"];
-    ends.contains(&title.to_lowercase().as_str())
-        || has_word(title, &ends) && has_word(left, &["from", "start", "first", "begin", "von"])
+fn is_pool(text: &str) -> bool {
+    POOL.iter().any(|word| text.contains(word))
 }
 
-/// The address with its last one or two octets replaced.
-fn replace_end(address: &str, end: &str) -> Option<String> {
-    let end: Vec<&str> = end.trim_matches('.').split('.').collect();
-    let fits = end.len() <= 2 && end.iter().all(|octet| octet.parse::<u8>().is_ok());
-    (fits && address.contains('.') && looks_like_address(address)).then(|| {
-        let start = address.split('.').take(4 - end.len());
-        start.chain(end).collect::<Vec<_>>().join(".")
-    })
+/// "Usable range" and "Next free IP" do; "Gateway (first usable)" does not.
+fn shows_what_is_free(title: &str) -> bool {
+    let others = [
+        "first",
+        "last",
+        "next",
+        "range",
+        "addresses",
+        "address",
+        "hosts",
+        "host",
+        "ips",
+        "ip",
+    ];
+    let rest = others
+        .iter()
+        .fold(title.to_owned(), |rest, word| rest.replace(word, ""));
+    ["usable", "useable", "assignable", "free", "available"].contains(&rest.as_str())
 }
 
-/// Spells `10.0.0.100-200` out.
-fn with_whole_end(range: &str) -> Option<String> {
-    let (first, last) = range.split_once('-')?;
-    Some(format!("{first}-{}", replace_end(first, last)?))
+/// The range that begins at this word. The less it looks like one, the more its surroundings must say so: "moved from A to B",
+/// "10.0.0.9 - 24 ports" and "VLAN 10-20" are none.
+fn range_at(words: &[&str], at: usize, title: &str, own: &str) -> Option<IpRange> {
+    let (before, &[first, link, last, ref after @ ..]) = words.split_at(at) else {
+        return None;
+    };
+    if !LINKS.contains(&link) || !first.contains(char::is_numeric) {
+        return None;
+    }
+    let label = before.iter().rfind(|word| !FILLERS.contains(word));
+    let is_announced = is_pool(label.unwrap_or(&title));
+    let is_plain = match (
+        looks_like_address(first),
+        looks_like_address(last.trim_end_matches('.')),
+    ) {
+        (true, true) => link == "-" || label.is_none() || is_pool(title),
+        (true, false) => {
+            last.starts_with('.') || label.is_none() && after.is_empty() || is_pool(title)
+        }
+        (false, _) => first.starts_with('.'),
+    };
+    let first = completed(first, own).filter(|_| is_plain || is_announced)?;
+    let last = completed(last, &first)?;
+    Some(cells::range(&format!("{first}-{last}")).ok()?.range)
 }
 
-/// Spells `.100-.200` out.
-fn completed(range: &str, own: &str) -> Option<String> {
-    let (first, last) = range.split_once('-')?;
-    with_whole_end(&format!("{}-{last}", replace_end(own, first)?))
+/// The whole address of an end such as `200`, `.200` or `.1.200`. Its other octets are those of `like`.
+fn completed(end: &str, like: &str) -> Option<String> {
+    let end = end.trim_matches('.');
+    if let Ok(ip) = cells::host(end) {
+        return Some(ip.to_string());
+    }
+    let missing = 4_usize.checked_sub(end.split('.').count())?;
+    Some(Vec::from_iter(like.split('.').take(missing).chain([end])).join("."))
 }

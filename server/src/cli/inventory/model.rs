@@ -217,7 +217,7 @@ impl Inventory {
         if let Some(first) = self.blank.first() {
             let fate = match args.blank_is_free {
                 true => {
-                    "free; the lower rows of merged cells are among them, so unmerge and fill those first"
+                    "free; in CSV and ODS the lower rows of merged cells are among them, so save such a sheet as XLSX"
                 }
                 false => "recorded as in use; add --blank-is-free if they are free",
             };

@@ -11,6 +11,7 @@ use super::model::{Entry, Findings, Inventory, Place, Reading, Use};
 use crate::api::overlap::ADVICE;
 use crate::cli::holder::{Holder, standing, way_out};
 use crate::cli::output::plain_name;
+use crate::cli::reserve::takes_new_address;
 
 /// A class is one object, and stores limit the size of those.
 const MAX_RANGES: usize = 12_000;
@@ -108,7 +109,11 @@ pub(super) fn plan(inventory: &mut Inventory, ledger: &Ledger, reading: Reading<
                     &RangeSet::from_ranges([entry.ip.into()]),
                     findings,
                 );
-                classes.assign(&entry, reading.args.class.as_ref())
+                let class = classes.assign(&entry, reading.args.class.as_ref());
+                class.and_then(|name| match ledger.classes.get(&Key::class(&name)) {
+                    Some(class) => takes_new_address(class, entry.ip).map(|()| name),
+                    None => Ok(name),
+                })
             }
         };
         match (class, must_write(&entry, ledger, findings)) {

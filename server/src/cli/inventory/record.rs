@@ -8,6 +8,7 @@ use ipledger_core::store::rules::{check_name, check_namespace};
 
 use super::cells::{self, Status, is_yes, looks_like_address, word};
 use super::columns::Column;
+use super::mentions::Mention;
 use super::model::{Entry, Findings, Inventory, Network, Place, Reading, Source, Use};
 use super::sheets::Row;
 
@@ -21,7 +22,7 @@ pub(super) struct Record {
     pub(super) at: Place,
     pub(super) values: BTreeMap<Column, String>,
     /// Addresses in other columns, such as that of a management port, each behind the title of its column.
-    pub(super) mentions: Vec<(String, String)>,
+    pub(super) mentions: Vec<(String, Mention)>,
 }
 
 impl Record {
@@ -148,12 +149,15 @@ impl Record {
             inventory.mention(&self.at, ip, "gateway");
         }
         // In an IPAM, every address has a record of its own.
-        for (title, text) in self
+        for (title, mention) in self
             .mentions
             .iter()
             .filter(|_| reading.source == Source::Csv)
         {
-            self.add_mention(title, text, inventory);
+            match mention {
+                Mention::Range(range) => inventory.excluded.push((self.at.clone(), *range)),
+                Mention::Text(text) => self.add_mention(title, text, inventory),
+            }
         }
         Ok(())
     }
@@ -161,24 +165,11 @@ impl Record {
     fn add_mention(&self, title: &str, text: &str, inventory: &mut Inventory) {
         let several = cells::range(text).ok().filter(|item| item.range.size() > 1);
         match (several, cells::host(text)) {
-            (Some(item), _) if item.form == ItemForm::Dash => {
-                inventory.excluded.push((self.at.clone(), item.range))
-            }
             (None, Ok(ip)) => inventory.mention(
                 &self.at,
                 ip,
                 format!("{title} {}", self.get(Column::Name)).trim_end(),
             ),
-            // No range after all, as in "10.0.0.9 - db".
-            (None, _) if text.contains('-') => {
-                for end in text.split('-').filter(|end| looks_like_address(end)) {
-                    self.add_mention(title, end, inventory);
-                }
-                let text = format!(
-                    "{text} is not read as a range; if it is one, write both ends whole, the lower one first"
-                );
-                inventory.findings.warn(&self.at, text);
-            }
             _ => {
                 let text = format!(
                     "{text} is not imported; to keep it from claims, give it a row with status excluded"

@@ -7,7 +7,7 @@ use std::panic;
 use calamine::{Data, Dimensions, Reader, Sheets};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-use super::cells::{clean, looks_like_address};
+use super::cells::{clean, looks_like_address, surrounding};
 use super::columns::Header;
 use super::model::{Fault, Findings, Place, Reading};
 
@@ -187,7 +187,7 @@ fn fill_down(rows: &mut BTreeMap<usize, BTreeMap<usize, String>>, area: &Dimensi
     let (top, column) = (area.start.0 as usize, area.start.1 as usize);
     let text = rows.get(&top).and_then(|row| row.get(&column));
     // An address or network is to be read once.
-    let Some(text) = text.filter(|text| !looks_like_address(text)).cloned() else {
+    let Some(text) = text.filter(|text| surrounding(text).is_err()).cloned() else {
         return;
     };
     for (_, row) in rows.range_mut(top..=top.max(area.end.0 as usize)) {

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use super::cells::{addresses_in, looks_like_address};
 use super::columns::{Column, Header};
+use super::mentions;
 use super::model::{Inventory, Place, Reading};
 use super::record::Record;
 use super::sheets::{Row, Sheet};
@@ -101,6 +102,12 @@ fn read_row(row: &Row, header: &Header, reading: Reading<'_>, inventory: &mut In
             if reading.args.blank_is_free {
                 return record.free().read(reading, inventory);
             }
+        } else if record.is_blank()
+            && reading.args.blank_is_free
+            && row.cells.len() > record.values.len()
+        {
+            let text = "this row counts as in use, because a column that is not imported has a value; remove that column if it is free";
+            inventory.findings.warn(&row.at, text);
         }
         record.read(reading, inventory);
     } else if let Some(stray) = record.stray_address(row) {
@@ -151,11 +158,12 @@ fn network_title(row: &Row) -> Option<Record> {
         (Column::Description, rest.trim_start_matches(['-', ' '])),
     ];
     (network.contains('/') && (range.size() > 2 || !rest.is_empty())).then(|| {
-        Record::new(
-            row.at.clone(),
-            values
-                .map(|(column, value)| (column, value.to_owned()))
-                .into(),
-        )
+        let values = values.map(|(column, value)| (column, value.to_owned()));
+        let mut record = Record::new(row.at.clone(), values.into());
+        let found = mentions::in_cell("", rest, network).into_iter();
+        record
+            .mentions
+            .extend(found.map(|mention| ("a heading".to_owned(), mention)));
+        record
     })
 }
