@@ -1,9 +1,11 @@
 //! An elastic IP on its way from workload to workload.
 
+use std::time::Duration;
+
 use ipledger_core::api::Kind::{IPAddress, IPAddressClaim, Service};
 use ipledger_drivers::association::{CLAIM, PINNED};
 use ipledger_drivers::provider::INTERFACE;
-use ipledger_tests::moto::{Account, Fault};
+use ipledger_tests::moto::{Account, Call, Fault};
 use serde_json::json;
 
 use crate::site::{QUICK, Site, account, let_sweeps_pass, text, until};
@@ -121,6 +123,24 @@ fn an_address_that_cannot_be_detached_goes_to_no_other_claim() {
     aws.plan(|_| None);
     site.until_phase(IPAddress, &address, "Available");
     assert_eq!(aws.field(&id, "networkInterfaceId"), "");
+}
+
+#[test]
+fn an_attachment_that_lands_after_another_replica_has_detached_is_undone() {
+    let (aws, site) = (account(), Site::for_aws());
+    let is_late = |call: &Call| call.action == "AssociateAddress";
+    aws.plan(move |call| is_late(call).then_some(Fault::Delay(Duration::from_secs(3))));
+    let _driver = site.drive_aws(&aws, "");
+    let (address, id) = site.obtain("web", "keep");
+    site.workload("vm", "web", &aws.interface("one/default"));
+    until("it attaches", || aws.calls("").iter().any(is_late));
+    site.delete(Service, "vm");
+    // What the other replica does when it finds nothing attached.
+    site.annotate(IPAddress, &address, &json!({INTERFACE: null}));
+    until("it detaches", || {
+        !aws.calls("=DisassociateAddress").is_empty()
+    });
+    until_on(&aws, &id, "");
 }
 
 #[test]

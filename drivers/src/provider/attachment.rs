@@ -84,7 +84,10 @@ impl Turn<'_> {
     /// Takes the address off the interface that it notes, unless its Service still names that.
     pub(super) async fn detach(&mut self, address: &mut IPAddress, id: &str) -> Result<(), Stop> {
         let on = self.on;
-        let Some(noted) = address.metadata.annotation(INTERFACE).map(str::to_owned) else {
+        // Another driver may have removed the note while this one's request was on its way.
+        let own = || Some(self.memory.attempts.get(id)?.made.clone()?.interface);
+        let noted = address.metadata.annotation(INTERFACE).map(str::to_owned);
+        let Some(noted) = noted.or_else(own) else {
             return Ok(());
         };
         let is_wanted =
