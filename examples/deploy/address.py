@@ -31,12 +31,16 @@ class Claims:
         self.headers = {"Authorization": f"Bearer {config['users'][0]['user']['token']}", "Content-Type": "application/json"}
         self.tls = ssl.create_default_context(cadata=base64.b64decode(cluster["certificate-authority-data"]).decode())
         self.tls.verify_flags |= ssl.VERIFY_X509_STRICT
+        self.failures = 0
 
     def send(self, method, path, body):
-        # The time-out is for each address of the name, so a dead server costs little.
-        connection = http.client.HTTPSConnection(self.server, context=self.tls, timeout=1)
+        connection = http.client.HTTPSConnection(self.server, context=self.tls)
         try:
-            connection.connect()
+            # It stays with one address of the name until that fails, so a dead server costs one time-out.
+            servers = sorted(found[4][:2] for found in socket.getaddrinfo(connection.host, connection.port, type=socket.SOCK_STREAM))
+            plain = socket.create_connection(servers[self.failures % len(servers)], timeout=1)
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            connection.sock = self.tls.wrap_socket(plain, server_hostname=connection.host)
             connection.sock.settimeout(2)
             connection.request(method, self.path + path, body and json.dumps(body), self.headers)
             response = connection.getresponse()
@@ -55,6 +59,7 @@ class Claims:
                 return answer if status < 300 else None
             if status not in (429, 503, 504) or time.monotonic() > deadline:
                 sys.exit(answer["message"])
+            self.failures += 1
             time.sleep(0.2)
 
     def claim(self, name, of_class):

@@ -13,7 +13,7 @@ exec 9>"$state.lock"
 flock 9
 
 ipledger export dns "$@" >"$state.new"
-if [ ! -s "$state.new" ] && [ -s "$state" ] && [ "${DELETE_ALL:-}" != yes ]; then
+if [ ! -s "$state.new" ] && grep -qs . "$state" "$state.unsure" && [ "${DELETE_ALL:-}" != yes ]; then
     echo "$0: the export is empty; check the namespace, or set DELETE_ALL=yes if the last claim is gone" >&2
     exit 1
 fi
