@@ -166,11 +166,13 @@ fn after_a_lost_answer_and_a_restart_the_driver_waits_out_the_delay_and_allocate
     site.claim("web", "drop");
     site.until_reason(IPAddressClaim, "web", "ProviderUnavailable");
     drop(driver);
-    let _driver = site.drive_aws(&aws, "");
+    let _driver = site.drive_aws(&aws, &format!("--endpoint-url {}/second", aws.url));
     let (_, id) = site.bound("web");
     assert_eq!(aws.ids(), [id]);
     assert_eq!(aws.calls("AllocateAddress").len(), 1);
-    assert!(aws.calls("Filter").len() <= 4, "{:?}", aws.calls("Filter"));
+    let mut look_ups = aws.calls("Filter");
+    look_ups.retain(|call| call.path == "/second");
+    assert!(look_ups.len() <= 3, "{look_ups:?}");
 }
 
 #[test]
@@ -190,11 +192,19 @@ fn a_reservation_that_disappears_is_lost_is_not_replaced_and_is_bound_when_it_is
     aws.hide(&id, Duration::ZERO);
     assert_eq!(site.bound("web"), (address, id));
     assert_eq!(aws.calls("AllocateAddress").len(), 1);
-    let mut calls = aws.calls("");
-    calls.retain(|call| call.path == "/slow");
+    // The pass over the address may come before the first survey, and look it up by itself.
+    let slow = || -> (Vec<_>, Vec<_>) {
+        let calls = aws
+            .calls("")
+            .into_iter()
+            .filter(|call| call.path == "/slow");
+        calls.partition(|call| call.form.contains("Filter"))
+    };
+    until("it has surveyed twice", || slow().1.len() >= 2);
+    let (look_ups, surveys) = slow();
     assert!(
-        matches!(gaps(&calls)[..], [gap] if gap >= MINUTE),
-        "{calls:?}"
+        look_ups.len() <= 1 && gaps(&surveys)[0] >= MINUTE,
+        "{look_ups:?} {surveys:?}"
     );
 }
 

@@ -88,6 +88,9 @@ impl Ipam {
 
     /// `apart` is the field that puts an object into another namespace or VRF; `assign` gives an address to an interface.
     fn prove(&self, apart: (&str, Value), assign: impl Fn(&str)) {
+        // The first write loads much of the product, which can take longer than a driver waits.
+        self.create("ipam/prefixes", &json!({"prefix": "198.18.0.0/24"}));
+        self.create("ipam/ip-addresses", &json!({"address": "198.18.0.1/24"}));
         for prefix in PREFIXES {
             self.create("ipam/prefixes", &json!({"prefix": prefix}));
         }

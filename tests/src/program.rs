@@ -1,9 +1,10 @@
 //! The real `ipledger` program: started on a free loopback port, killed on drop.
 
 use std::io::{BufRead, BufReader, Read};
-use std::net::TcpListener;
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -35,8 +36,16 @@ pub fn binary() -> PathBuf {
 
 /// A loopback port that is free now.
 pub fn free_port() -> u16 {
-    let socket = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    socket.local_addr().expect("its address").port()
+    // Below the ports that the kernel gives to connections, and in turn: a server finds its port again after a restart.
+    static TAKEN: AtomicU32 = AtomicU32::new(0);
+    let start = std::process::id() % 20 * 1_000;
+    let ports =
+        (0..20_000).map(|_| 11_000 + (start + TAKEN.fetch_add(1, Ordering::Relaxed)) % 20_000);
+    let mut ports = ports.filter_map(|port| u16::try_from(port).ok());
+    // A listener as the probe would live on in each child that another thread is just starting.
+    ports
+        .find(|port| TcpStream::connect(("127.0.0.1", *port)).is_err())
+        .expect("a free port")
 }
 
 /// `ipledger serve` on a port of 127.0.0.1, still without a store. It asks nobody who he is.
