@@ -113,16 +113,65 @@ fn an_address_that_cannot_be_detached_goes_to_no_other_claim() {
             .then_some(Fault::Refuse(403, "UnauthorizedOperation"))
     });
     site.delete(Service, "vm");
-    site.delete(IPAddressClaim, "web");
-    site.until_reason(IPAddress, &address, "StillAttached");
-    until("the claim is gone", || {
-        site.get(IPAddressClaim, "web").is_null()
-    });
-    site.patch(IPAddress, &address, &json!({"spec": {"claimRef": null}}));
-    assert_ne!(site.obtain("next", "keep").1, id);
-    aws.plan(|_| None);
-    site.until_phase(IPAddress, &address, "Available");
+    passes_on_only_after(&site, &address, || aws.plan(|_| None));
     assert_eq!(aws.field(&id, "networkInterfaceId"), "");
+}
+
+/// Releases the claim `web` while another one waits for its address.
+fn passes_on_only_after(site: &Site, address: &str, detach: impl Fn()) {
+    site.create(
+        IPAddressClaim,
+        &json!({"name": "next"}),
+        &json!({"className": "keep", "addressName": address}),
+    );
+    until("no Service has it", || {
+        site.get(IPAddress, address)["status"]["associatedTo"].is_null()
+    });
+    let (_, said) = site.run("", "release web");
+    assert!(said.contains("when it is detached"), "{said}");
+    site.until_phase(IPAddress, address, "Available");
+    site.server.wait_until_at_rest().unwrap();
+    assert_eq!(site.phase(IPAddressClaim, "next"), "Pending");
+    detach();
+    assert_eq!(site.bound("next").0, address);
+}
+
+#[test]
+fn an_address_that_its_holder_has_attached_by_hand_goes_to_no_other_claim() {
+    let (aws, site) = (account(), Site::for_aws());
+    let _driver = site.drive_aws(&aws, QUICK);
+    let ((address, id), interface) = (site.obtain("web", "keep"), aws.interface("nobody"));
+    aws.act(&format!(
+        "AssociateAddress&AllocationId={id}&NetworkInterfaceId={interface}"
+    ));
+    site.until_reason(IPAddress, &address, "OnInterface");
+    let association = aws.field(&id, "associationId");
+    passes_on_only_after(&site, &address, || {
+        aws.act(&format!("DisassociateAddress&AssociationId={association}"));
+    });
+}
+
+#[test]
+fn an_attachment_that_the_provider_does_not_show_is_neither_displaced_nor_forgotten() {
+    let (aws, site) = (account(), Site::for_aws());
+    let driver = site.drive_aws(&aws, "--provider-delay 1h");
+    let [(address, id), _] = ["a", "b"].map(|claim| site.obtain(claim, "keep"));
+    let interface = aws.interface("one/default");
+    site.workload("first", "a", &interface);
+    site.until_reason(IPAddress, &address, "Attached");
+    aws.hide(&id, Duration::from_secs(3600));
+    site.workload("second", "b", &interface);
+    site.until_event("second", "InUseAtProvider");
+    assert_eq!(aws.calls("=AssociateAddress").len(), 1);
+    site.delete(Service, "second");
+
+    drop(driver);
+    let _driver = site.drive_aws(&aws, QUICK);
+    site.until_phase(IPAddress, &address, "Lost");
+    site.delete(Service, "first");
+    let_sweeps_pass(&aws);
+    aws.hide(&id, Duration::ZERO);
+    until_on(&aws, &id, "");
 }
 
 #[test]

@@ -141,7 +141,7 @@ impl Ipam {
         let class = text(&site.get(IPAddressClass, "lan")["metadata"]["uid"]);
         let served = text(&site.get(IPAddressClaim, "a")["metadata"]["uid"]);
         let make = |n: u8, cluster: &str, claim: &str| {
-            let description = format!("ipledger:{cluster}:{claim}:{class}");
+            let description = format!("ipledger:{cluster}:{claim}:{class} ticket 7");
             self.create(
                 "ipam/ip-addresses",
                 &json!({"address": format!("2001:db8::a{n}/64"), "description": description}),
@@ -150,6 +150,8 @@ impl Ipam {
         let adopted = make(1, "one", &served);
         let address = site.adopt(&adopted, "2001:db8::a1", "lan");
         site.until_reason(IPAddress, &address, "Adopted");
+        let (_, kept) = self.ask("GET", &format!("ipam/ip-addresses/{adopted}"), &json!({}));
+        assert_eq!(kept["description"], "ticket 7");
         site.delete(IPAddress, &address);
         site.until_gone(&address);
         site.until_phase(

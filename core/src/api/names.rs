@@ -38,6 +38,8 @@ pub mod condition {
     pub const ADDRESS_PARKED: &str = "AddressParked";
     /// Pool: whether nodes take blocks from it.
     pub const ALLOCATABLE: &str = "Allocatable";
+    /// Address: a driver sees that its traffic goes to some machine (rule used-is-not-free).
+    pub const IN_USE: &str = "InUse";
     /// Address: whether name and address can be trusted.
     pub const VALID: &str = "Valid";
     /// Address: its claim is gone while a driver's phase stands (rule phases-of-drivers).

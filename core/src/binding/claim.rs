@@ -328,7 +328,9 @@ fn obstacle(
     }
     if !is_matchable(address) {
         let message = match address.phase() {
-            _ if address.is_associated() => "is still used by a workload".to_owned(),
+            _ if address.is_associated() || address.is_seen_in_use() => {
+                "is still used by a workload".to_owned()
+            }
             None => "is not available (phase not seen yet)".to_owned(),
             Some(phase) => format!("is not available (phase {})", phase.as_str()),
         };

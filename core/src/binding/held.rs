@@ -22,6 +22,7 @@ pub fn will_be_free(address: &IPAddress) -> bool {
         && !address.phase().is_some_and(AddressPhase::is_sticky)
         && !address.metadata.is_deleting()
         && !address.is_associated()
+        && !address.is_seen_in_use()
         && is_valid(address)
 }
 

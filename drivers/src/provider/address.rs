@@ -8,7 +8,7 @@ use ipledger_core::store::Part;
 
 use super::driver::{Stop, Turn};
 use super::pace::Scope;
-use super::standing::{Sighting, Standing, id_of, is_allocated, judge, publish, say};
+use super::standing::{Sighting, Standing, id_of, is_allocated, judge, publish, publish_use, say};
 use super::{Failure, ProviderDriver, ProviderError, Reservation, condition};
 
 impl ProviderDriver {
@@ -27,7 +27,12 @@ impl ProviderDriver {
         let is_adopted = |found: &Reservation| {
             found.adopter.as_deref() == Some(cluster) && found.ip() == address.ip()
         };
-        if found.as_ref().is_some_and(is_adopted) {
+        // The provider may not show a new tag yet.
+        let was_tagged = matches!(self.view().sightings.get(id), Some(Sighting::There(seen)) if is_adopted(seen));
+        if found
+            .as_ref()
+            .is_some_and(|found| is_adopted(found) || was_tagged && found.adopter.is_none())
+        {
             self.provider.set_adopter(id, None).await?;
         }
         match found {
@@ -174,7 +179,7 @@ impl Turn<'_> {
         self.relieve(Failure::Quota);
     }
 
-    /// Writes the status if the edit changes it, and returns whether it did.
+    /// Edits the status and brings its condition `InUse` up to date. Returns whether that had to be written.
     pub(super) async fn report(
         &mut self,
         address: &mut IPAddress,
@@ -182,6 +187,8 @@ impl Turn<'_> {
     ) -> Result<bool, Stop> {
         let before = address.status.clone();
         edit(address);
+        let sighting = id_of(address).and_then(|id| self.on.view().sightings.get(id).cloned());
+        publish_use(address, sighting, self.on.clock.now());
         let is_changed = address.status != before;
         if is_changed {
             self.write(address, Part::Status).await?;

@@ -11,7 +11,7 @@ use ipledger_core::store::{Part, StoreExt};
 
 use super::driver::{Stop, Turn};
 use super::pace::Scope;
-use super::standing::{Sighting, Standing, publish, say};
+use super::standing::{Sighting, say};
 use super::{
     Attachment, Failure, INTERFACE, ProviderDriver, ProviderError, Reservation, condition,
 };
@@ -53,8 +53,10 @@ impl ProviderDriver {
             at: self.started,
             made: None,
         });
-        let is_conclusive = self.clock.monotonic().saturating_sub(at) >= self.options.delay;
-        let shown = self.describe(id).await?.and_then(|found| found.attachment);
+        let is_settled = self.clock.monotonic().saturating_sub(at) >= self.options.delay;
+        let found = self.describe(id).await?;
+        let is_conclusive = is_settled && found.is_some();
+        let shown = found.and_then(|found| found.attachment);
         // The provider may still show an earlier attachment.
         let made = made.filter(|_| !is_conclusive);
         if let Some(own) = made
@@ -96,6 +98,10 @@ impl Turn<'_> {
         if !on.provider.attaches() || is_wanted(address) || is_unfinished(address) {
             return Ok(());
         }
+        // It may come back, still attached. The note stays for that.
+        if matches!(on.view().sightings.get(id), Some(Sighting::Missing { .. })) {
+            return Ok(());
+        }
         on.catch_up(Kind::Service).await?;
         on.catch_up(Kind::IPAddress).await?;
         let current = on.view().get(&address.key());
@@ -108,7 +114,6 @@ impl Turn<'_> {
         );
         if let Err(stop) = self.call(&scope, on.take_off(id, &noted, attempt)).await {
             self.tell(address, self.complaint(&scope)).await?;
-            self.withhold(address, &noted).await?;
             return Err(stop);
         }
         tracing::info!(id, interface = noted, "a reservation is detached");
@@ -118,24 +123,6 @@ impl Turn<'_> {
         }
         self.relieve(Failure::InUse);
         self.forget_interface(address).await
-    }
-
-    /// Keeps an address from the next claim while its traffic may still reach the last one's machine.
-    async fn withhold(&mut self, address: &mut IPAddress, interface: &str) -> Result<(), Stop> {
-        if !matches!(
-            address.phase(),
-            Some(AddressPhase::Released | AddressPhase::Available)
-        ) {
-            return Ok(());
-        }
-        let message = format!(
-            "no claim gets it until it is detached from {interface}; the condition Attached says what hinders that"
-        );
-        let standing = Standing::Wrong(AddressPhase::Conflict, "StillAttached", message);
-        let on = self.on;
-        let edit =
-            |next: &mut IPAddress| publish(next, &standing, &on.options.cluster, on.clock.now());
-        self.report(address, edit).await.map(drop)
     }
 
     async fn forget_interface(&mut self, address: &mut IPAddress) -> Result<(), Stop> {
@@ -211,6 +198,18 @@ impl Turn<'_> {
     ) -> Result<(), Stop> {
         let (on, id) = (self.on, found.id.clone());
         self.may_call(scope)?;
+        // The provider may not show yet what was attached a moment ago.
+        on.catch_up(Kind::IPAddress).await?;
+        let is_there = |one: &IPAddress| {
+            one.metadata.annotation(INTERFACE) == Some(interface)
+                && one.phase() != Some(AddressPhase::Lost)
+        };
+        if !is_there(address) && on.view().all().any(|other| is_there(&other)) {
+            let message = format!(
+                "network interface {interface} has another address of this ledger; detach that first"
+            );
+            return Err(self.rest(scope, Failure::InUse.because(message)));
+        }
         let is_first = self.note_interface(address, interface).await?;
         let tenant = format!("{}/{}", on.options.cluster, service.metadata.namespace);
         let outcome = self

@@ -8,7 +8,7 @@ use ipledger_core::api::{
     remove_condition, set_condition,
 };
 
-use super::{ALLOCATED, Options, Reservation, condition};
+use super::{ALLOCATED, INTERFACE, Options, Reservation, condition};
 use crate::association::{self, condition::INTRUDER};
 
 /// What the provider last said of a reservation.
@@ -145,6 +145,18 @@ pub(super) fn publish(address: &mut IPAddress, standing: &Standing, cluster: &st
     };
     address.status.get_or_insert_default().phase = phase;
     say(address, condition::RESERVED, Some(verdict), now);
+}
+
+/// Says whether traffic for the address may reach a machine (rule used-is-not-free).
+pub(super) fn publish_use(address: &mut IPAddress, sighting: Option<Sighting>, now: Timestamp) {
+    let interface = match (address.metadata.annotation(INTERFACE), sighting) {
+        (Some(noted), _) => Some(noted.to_owned()),
+        (None, Some(Sighting::There(found))) => found.attachment.map(|used| used.interface),
+        (None, _) => return,
+    };
+    let message = interface.map(|name| format!("no other claim gets it while it is on {name}"));
+    let verdict = message.map(|message| Verdict::yes("OnInterface", message));
+    say(address, names::condition::IN_USE, verdict, now);
 }
 
 /// Sets or removes a condition.

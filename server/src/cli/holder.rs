@@ -121,6 +121,8 @@ pub(super) fn standing(address: &IPAddress, holder: &Holder, now: Timestamp) -> 
     );
     if is_free && !used.is_empty() {
         text.push_str(&format!(", and is still used by {}", workload(address)));
+    } else if claim_ref.is_none() && address.is_seen_in_use() {
+        text.push_str(", but goes to no claim until it is detached at the provider");
     }
     if let Some(trouble) = trouble(address) {
         text.push_str(&format!("; {trouble}"));

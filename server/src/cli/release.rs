@@ -393,6 +393,9 @@ fn freed(address: &IPAddress, class: Option<&IPAddressClass>) -> String {
             "is released, and free for the next claim of class {class} when it is no longer {}",
             phase.as_str()
         ),
+        (_, "") if address.is_seen_in_use() => format!(
+            "is released, and free for the next claim of class {class} when it is detached at the provider"
+        ),
         (_, "") if let Some(Rest::For(rest)) = Rest::of(&address.metadata) => format!(
             "is released, and rests for {} before class {class} hands it out again",
             humantime::format_duration(rest)

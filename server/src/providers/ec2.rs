@@ -312,16 +312,15 @@ impl Provider for Ec2 {
         let there = self
             .addresses(filter("network-interface-id", interface))
             .await;
-        if let Some(there) = there.map_err(nothing_done)?.pop() {
+        let there = there.map_err(nothing_done)?.pop();
+        if let Some(there) = there.as_ref().filter(|there| there.id != id) {
             let message = format!(
                 "network interface {interface} has the elastic IP {} already; detach that first",
                 there.address
             );
-            return there
-                .attachment
-                .filter(|_| there.id == id)
-                .ok_or_else(|| Failure::InUse.because(message));
+            return Err(Failure::InUse.because(message));
         }
+        // It is asked for even if it is shown: that may be an attachment that has just ended.
         let request = form([
             ("AllocationId", id),
             ("NetworkInterfaceId", interface),
@@ -331,6 +330,7 @@ impl Provider for Ec2 {
             Err(e) if e.failure == Failure::NotFound => {
                 Err(Failure::Unavailable.because(e.to_string()))
             }
+            Err(e) if e.failure == Failure::InUse => there.and_then(|own| own.attachment).ok_or(e),
             made => Ok(Attachment {
                 id: made?.association_id,
                 interface: interface.to_owned(),

@@ -281,7 +281,15 @@ impl Provider for Ipam {
     }
 
     async fn disown(&self, id: &str) -> Result<(), ProviderError> {
-        let body = json!({"description": "adopted by ipledger"});
+        let found = self.list("ip-addresses", &[("id", id)]).await?;
+        let text = found
+            .first()
+            .and_then(|address| address["description"].as_str());
+        let Some(marked) = text.filter(|text| dialect::owner(text).is_some()) else {
+            return Ok(());
+        };
+        // People may have written behind the mark.
+        let body = json!({"description": marked.split_once(' ').map_or("", |(_, rest)| rest)});
         let answer = self
             .ask(Method::PATCH, &self.path_of(id)?, |r| r.json(&body))
             .await?;

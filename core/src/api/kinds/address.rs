@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::api::schema::{LABEL, NAME, NOT_EMPTY, rule, rule_at};
 use crate::api::{
-    Column, Condition, Definition, Extra, Key, Kind, Object, Resource, ResourceSpec, names,
-    validate,
+    Column, Condition, ConditionStatus, Definition, Extra, Key, Kind, Object, Resource,
+    ResourceSpec, find_condition, names, validate,
 };
 use crate::net::{AddressError, Ip};
 use crate::store::FieldError;
@@ -263,6 +263,12 @@ impl IPAddress {
         self.status
             .as_ref()
             .is_some_and(|s| s.associated_to.is_some())
+    }
+
+    /// Whether a driver sees it on some machine, which need not be a workload of the ledger (rule used-is-not-free).
+    pub fn is_seen_in_use(&self) -> bool {
+        find_condition(self.conditions(), names::condition::IN_USE)
+            .is_some_and(|said| said.status == ConditionStatus::True)
     }
 
     /// Whether an admin keeps it for the claim that it names (rules kept-for-a-name, soft-release).

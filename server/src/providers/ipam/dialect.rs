@@ -117,7 +117,7 @@ pub(super) fn description(order: &Order<'_>) -> String {
     text.chars().take(DESCRIPTION_CHARS).collect()
 }
 
-fn owner(description: &str) -> Option<Owner> {
+pub(super) fn owner(description: &str) -> Option<Owner> {
     let mark = description.strip_prefix("ipledger:")?.split(' ').next()?;
     let mut parts = mark.split(':').map(str::to_owned);
     Some(Owner {
