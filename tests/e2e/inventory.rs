@@ -178,12 +178,13 @@ fn what_is_not_clearly_free_is_not_handed_out() {
 
 #[test]
 fn an_address_under_an_unknown_title_is_kept_from_claims() {
-    let sheet = "Subnet,Adresse,Host,iLO,DNS\n10.0.0.0/24,10.0.0.2,a,BMC - 10.0.0.3,9.9.9.9";
+    let sheet =
+        "Subnet,Adresse,Host,iLO,DNS\n10.0.0.0/24,10.0.0.2,a,BMC - 10.0.0.3,9.9.9.9/10.0.0.4";
     assert_plan(
         &Ledger::new(),
         "csv",
         sheet,
-        &["in use by Adresse a", "in use by iLO a", "2 addresses"],
+        &["in use by Adresse a", "in use by iLO a", "3 addresses"],
     );
 }
 
@@ -218,6 +219,8 @@ fn a_dhcp_pool_is_left_out_however_it_is_written_and_nothing_else_is() {
         ("Notes (free text)", "DHCP:10.0.0.100-10.0.0.200 - clients"),
         ("PoolStart,PoolStop", "100,200"),
         ("From,To", "10.0.0.100/24,10.0.0.200/24"),
+        ("dhcp_min,dhcp_max", "10.0.0.100,10.0.0.200"),
+        ("DHCP,", "10.0.0.100,10.0.0.200"),
         ("IP,To", "10.0.0.100,10.0.0.200"),
         ("Pool start,Pool end", "10.0.0.100,10.0.0.200"),
     ] {

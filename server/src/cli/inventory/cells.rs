@@ -63,6 +63,14 @@ pub(super) fn addresses_in(text: &str) -> Vec<String> {
     let words = text.split(|c: char| !c.is_ascii_hexdigit() && !".:/".contains(c));
     let words = words
         .flat_map(without_port)
+        // A slash before a further address begins no prefix length.
+        .flat_map(|word| {
+            let is_list = word
+                .split('/')
+                .skip(1)
+                .any(|next| looks_like_address(next) && prefix_length(next).is_none());
+            word.split(move |c| c == '/' && is_list)
+        })
         .map(|word| word.trim_matches(['.', '/']));
     words
         .filter(|word| looks_like_address(word))

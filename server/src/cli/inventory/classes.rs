@@ -231,7 +231,7 @@ fn described(inventory: &mut Inventory, source: Source) -> BTreeMap<String, Clas
                 (network, other)
             };
             let text = format!(
-                "{} overlaps {} at {}; correct one of them, or give both the same class",
+                "{} overlaps {} at {}; correct one of them, give a DHCP pool the status dhcp, or give both the same class if all is free",
                 second.range, first.range, first.at
             );
             inventory.findings.error(&second.at, text);

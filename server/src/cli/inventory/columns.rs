@@ -228,15 +228,21 @@ impl Header {
         Ok(record)
     }
 
-    /// What a cell names, together with its left neighbour if the two are the ends of a range.
+    /// What a cell names, together with its neighbour if the two are the ends of a range.
     fn mentions(&self, row: &Row, position: usize, own: &str) -> Option<Vec<Mention>> {
         let title = |at| self.titles.get(&at).map_or("", String::as_str);
-        let mut cell = row.cells.get(&position)?.clone();
-        if let Some((left, first)) = row.cells.range(..position).next_back()
-            && mentions::are_ends(title(*left), title(position))
-        {
-            cell = format!("{first}-{cell}");
-        }
-        Some(mentions::in_cell(title(position), &cell, own))
+        let are_ends = |left: usize| {
+            [left, left + 1].iter().all(|at| row.cells.contains_key(at))
+                && mentions::are_ends(title(left), title(left + 1))
+        };
+        let left = position.checked_sub(1).filter(|left| are_ends(*left));
+        let (title, cell) = match left.or(are_ends(position).then_some(position)) {
+            Some(left) => (
+                title(left),
+                format!("{}-{}", row.cells.get(&left)?, row.cells.get(&(left + 1))?),
+            ),
+            None => (title(position), row.cells.get(&position)?.clone()),
+        };
+        Some(mentions::in_cell(title, &cell, own))
     }
 }

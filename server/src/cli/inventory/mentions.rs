@@ -52,7 +52,7 @@ pub(super) fn in_cell(title: &str, cell: &str, own: &str) -> Vec<Mention> {
     let taken = ranges
         .iter()
         .filter(|range| speaks_of_pool || !is_all(range));
-    // Fewer digits are a flag, or the first of two columns.
+    // Fewer digits are a flag or a count.
     if found.is_empty()
         && ranges.is_empty()
         && is_pool(&title)
@@ -70,11 +70,23 @@ pub(super) fn in_cell(title: &str, cell: &str, own: &str) -> Vec<Mention> {
 /// Whether two neighbouring columns hold the ends of a range. "Forwards to" and "Back end" end none.
 pub(super) fn are_ends(left: &str, right: &str) -> bool {
     let (left, right) = (word(left), word(right));
-    let starts = ["from", "start", "first", "begin", "von"];
-    let has_start = starts.iter().any(|start| left.contains(start));
-    let ends = ["to", "end", "last", "stop", "until", "bis"];
-    ends.iter()
-        .any(|end| right == *end || has_start && right.contains(end))
+    // Under one title for both, the right one has none.
+    if is_pool(&left) && right.is_empty() {
+        return true;
+    }
+    let pairs = [
+        ("from", "to"),
+        ("start", "end"),
+        ("start", "stop"),
+        ("begin", "end"),
+        ("first", "last"),
+        ("min", "max"),
+        ("low", "high"),
+        ("von", "bis"),
+    ];
+    let fits =
+        |(start, end): &(&str, &str)| right == *end || left.contains(start) && right.contains(end);
+    pairs.iter().any(fits)
 }
 
 fn is_pool(text: &str) -> bool {
