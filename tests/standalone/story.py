@@ -9,7 +9,7 @@ import time
 import traceback
 from pathlib import Path
 
-from hosts import HERE, Site, sh, until
+from hosts import ADDRESSES, HERE, Site, sh, until
 
 ROOT = HERE.parent.parent
 SERVERS = ["h1", "h2", "h3"]
@@ -225,6 +225,15 @@ def the_ledger_moves_to_three_servers_behind_one_name():
 
 
 @step
+def a_command_goes_on_to_the_next_server_when_the_first_one_hangs():
+    first = on("ops", "getent ahosts ledger.example.org").split()[0]
+    [host] = [host for host in SERVERS if ADDRESSES[host] == first]
+    on(host, "systemctl kill -s STOP ipledger")
+    nobody_is_renumbered()
+    on(host, "systemctl kill -s CONT ipledger; systemctl restart ipledger")
+
+
+@step
 def servers_are_upgraded_and_taken_back_under_load():
     pids = lambda: {(host, on(host, "systemctl show --value -p MainPID ipledger")) for host in SERVERS}
     with under_load("upgrade"):
@@ -291,9 +300,12 @@ def a_host_comes_back_from_a_power_cut_by_itself():
 @step
 def the_ledger_is_restored_on_another_host_after_all_three_are_lost():
     follow("Back up")
+    empty_host("spare", "Install", "Install etcd")
+    follow("Restore after losing the majority")
+    claim("after-second-drill")
+    follow("Back up")
     for host in SERVERS:
         site.destroy(host)
-    empty_host("spare", "Install", "Install etcd")
     follow("Restore after losing the majority")
     site.point_name_to("spare")
     claim("after-restore")

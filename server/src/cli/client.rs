@@ -2,6 +2,7 @@
 
 mod error;
 mod item;
+mod servers;
 mod sign_in;
 mod warnings;
 mod watch;
@@ -27,6 +28,7 @@ use crate::connections::HTTPS_WANTED;
 use crate::events::OF_LEDGER;
 use crate::http::{self, innermost};
 use error::WireStatus;
+use servers::Servers;
 use warnings::Warnings;
 
 /// Objects asked for in one page of a list.
@@ -39,6 +41,7 @@ const ANSWER: Duration = Duration::from_secs(60);
 pub(crate) struct Client {
     http: reqwest::Client,
     base: Url,
+    servers: Servers,
     warnings: Warnings,
 }
 
@@ -93,10 +96,15 @@ impl Client {
         if !["http", "https"].contains(&base.scheme()) || base.host_str().is_none() {
             return Err(bad("only http:// and https:// URLs are known".to_owned()));
         }
-        let http = http.build().map_err(|e| bad(innermost(&e)))?;
+        let servers = Servers::default();
+        let http = http
+            .dns_resolver(servers.clone())
+            .build()
+            .map_err(|e| bad(innermost(&e)))?;
         Ok(Client {
             http,
             base,
+            servers,
             warnings: Warnings::default(),
         })
     }
@@ -435,7 +443,11 @@ impl Client {
         let request = request.build().map_err(|e| self.failed(&e, false))?;
         let write = *request.method() != Method::GET;
         let failed = |e| self.failed(&e, write);
-        let response = self.http.execute(request).await.map_err(failed)?;
+        let response = self
+            .servers
+            .execute(&self.http, request)
+            .await
+            .map_err(failed)?;
         let code = response.status().as_u16();
         self.warnings.add(response.headers());
         if response.status().is_success() {
