@@ -10,13 +10,14 @@ fn an_adoption_with_a_wrong_id_or_ip_is_lost_or_in_conflict_and_harms_nobody() {
     let (aws, site) = (account(), Site::for_aws());
     let _driver = site.drive_aws(&aws, QUICK);
     let (held, id) = site.obtain("web", "drop");
-    for (id, ip, phase) in [
-        ("eipalloc-0", "192.0.2.1", "Lost"),
-        ("*", "192.0.2.2", "Lost"),
-        (&id, "192.0.2.3", "Conflict"),
+    for (id, ip, reason) in [
+        ("eipalloc-0", "192.0.2.1", "NotAtProvider"),
+        ("*", "192.0.2.2", "NotAtProvider"),
+        (&id, "192.0.2.3", "AddressDiffers"),
     ] {
         let address = site.adopt(id, ip, "drop");
-        site.until_phase(IPAddress, &address, phase);
+        site.until_reason(IPAddress, &address, reason);
+        assert_eq!(site.phase(IPAddress, &address), "Lost");
         site.delete(IPAddress, &address);
         site.until_gone(&address);
     }

@@ -1,9 +1,11 @@
 //! What is released, and what never is.
 
+use std::net::TcpStream;
 use std::time::Duration;
 
 use ipledger_core::api::Kind::{IPAddress, IPAddressClaim, IPAddressClass};
 use ipledger_tests::moto::{Account, Fault};
+use ipledger_tests::program::{Server, serve, signal};
 use serde_json::json;
 
 use crate::site::{QUICK, Site, account, credentials, let_sweeps_pass, text, until};
@@ -189,4 +191,32 @@ fn under_retain_an_orphan_is_swept_only_if_the_driver_has_seen_its_claim() {
     let _driver = site.drive_aws(&aws, QUICK);
     let_sweeps_pass(&aws);
     assert_eq!(aws.ids(), [forgotten]);
+}
+
+#[test]
+fn a_restore_under_a_running_driver_releases_nothing_that_was_allocated_since_the_backup() {
+    let (aws, mut site) = (account(), Site::for_aws());
+    let driver = site.drive_aws(&aws, QUICK);
+    let [ledger, backup, restored] = ["ledger.db", "backup", "restored.db"]
+        .map(|name| site.folder.path().join(name).display().to_string());
+    for words in [
+        ["backup", "--db", &ledger, "--to", &backup],
+        ["restore", "--from", &backup, "--to", &restored],
+    ] {
+        assert!(site.server.cli(&words).status.success());
+    }
+    let (address, id) = site.obtain("web", "keep");
+    site.until_reason(IPAddress, &address, "Allocated");
+    let port = site.server.port();
+    signal(site.server.pid(), "KILL");
+    until("the port is free", || {
+        TcpStream::connect(site.server.address()).is_err()
+    });
+    let mut again = serve(port);
+    again.args(["--db", &restored]);
+    site.server = Server::launch(again, port);
+    until("the sweep has decided", || {
+        driver.said().contains("is kept") || aws.ids().is_empty()
+    });
+    assert_eq!(aws.ids(), [id]);
 }

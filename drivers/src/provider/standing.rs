@@ -86,7 +86,7 @@ pub(super) fn judge(address: &IPAddress, sighting: &Sighting, options: &Options)
             "reservation {id} is {} at the provider; delete this address and adopt that one",
             found.address
         );
-        return Standing::Wrong(AddressPhase::Conflict, "AddressDiffers", message);
+        return Standing::Wrong(AddressPhase::Lost, "AddressDiffers", message);
     }
     if let Some(other) = found.keeper().filter(|other| *other != options.cluster) {
         let message = format!(

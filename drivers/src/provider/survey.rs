@@ -70,6 +70,11 @@ impl ProviderDriver {
                 "the provider cannot tell whether it is in use; adopt it, or delete it there",
             ));
         }
+        if self.view().vanished.contains(&found.id) {
+            return Ok(Some(
+                "its address has vanished, as after a restore; adopt it, or release it at the provider",
+            ));
+        }
         // The claim first: its note goes only after the address has come.
         self.catch_up(Kind::IPAddressClaim).await?;
         let claim = self

@@ -51,6 +51,8 @@ pub(super) struct View {
     pub(super) claim_uids: BTreeMap<String, Option<Duration>>,
     /// Of every class that it has last seen with the policy `Delete`, deleted ones included.
     pub(super) class_uids: BTreeSet<String>,
+    /// Reservations whose address went without a teardown, as it does when a backup is restored.
+    pub(super) vanished: BTreeSet<String>,
     /// By the id of the reservation.
     pub(super) sightings: BTreeMap<String, Sighting>,
     /// Since when reservations of this cluster have been without an address.
@@ -71,6 +73,7 @@ impl View {
             named: BTreeSet::new(),
             claim_uids: BTreeMap::new(),
             class_uids: BTreeSet::new(),
+            vanished: BTreeSet::new(),
             sightings: BTreeMap::new(),
             unrecorded: BTreeMap::new(),
             release_failures: 0,
@@ -92,6 +95,11 @@ impl View {
             }
             if let (Some(id), None) = (id_of(&before), change.now()) {
                 self.sightings.remove(id);
+                if !before.metadata.is_deleting()
+                    && before.metadata.has_finalizer(self.driver.finalizer)
+                {
+                    self.vanished.insert(id.to_owned());
+                }
             }
         }
         if let Some(after) = change.after::<IPAddressSpec>() {
