@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not ready"
           description: "Its /readyz says why; most often etcd has no majority."
+      - alert: IpledgerEtcdMemberDown
+        expr: node_systemd_unit_state{name="ipledger-etcd.service", state="active"} == 0 and on (instance) ipledger_etcd_certificate_expiry_timestamp_seconds
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "etcd does not run on {{ $labels.instance }}"
+          description: "The ledger stops if another member fails. Look at `systemctl status ipledger-etcd` there."
       - alert: IpledgerNoLeader
         expr: absent(ipledger_leader == 1)
         for: 1m

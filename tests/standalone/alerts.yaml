@@ -5,6 +5,7 @@ tests:
     input_series:
       - {series: 'up{job="ipledger"}', values: '1x20'}
       - {series: 'ipledger_ready', values: '1x20'}
+      - {series: 'node_systemd_unit_state{name="ipledger-etcd.service", state="active"}', values: '1x20'}
       - {series: 'ipledger_leader', values: '1x20'}
       - {series: 'ipledger_class_addresses{state="total"}', values: '100x20'}
       - {series: 'ipledger_class_addresses{state="free"}', values: '11x20'}
@@ -20,6 +21,7 @@ tests:
     input_series:
       - {series: 'up{job="ipledger"}', values: '0x20'}
       - {series: 'ipledger_ready', values: '0x20'}
+      - {series: 'node_systemd_unit_state{name="ipledger-etcd.service", state="active"}', values: '0x20'}
       - {series: 'ipledger_leader', values: '0x20'}
       - {series: 'ipledger_class_addresses{state="total"}', values: '100x20'}
       - {series: 'ipledger_class_addresses{state="free"}', values: '9x20'}
@@ -30,4 +32,4 @@ tests:
     promql_expr_test:
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)
         eval_time: 20m
-        exp_samples: [{labels: "{}", value: 8}]
+        exp_samples: [{labels: "{}", value: 9}]

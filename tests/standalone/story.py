@@ -261,7 +261,7 @@ def every_panel_and_alert_finds_its_series_in_a_real_prometheus():
     panels = json.loads((ROOT / "deploy/monitoring/dashboard.json").read_text())["panels"]
     queries = [target["expr"].replace("$__rate_interval", "5m") for panel in panels for target in panel["targets"]]
     for rule in re.findall(r"expr: (.*)", (ROOT / "deploy/monitoring/alerts.yaml").read_text()):
-        selectors = re.findall(r"\b(?:ipledger_\w+|up\b)(?:{.*?})?", rule)
+        selectors = re.findall(r"\b(?:ipledger_\w+|node_\w+|up\b)(?:{.*?})?", rule)
         assert selectors, rule
         queries += selectors
     for query in [*queries, "sum(ipledger_ready) == 3", "absent(ALERTS)"]:
