@@ -325,6 +325,24 @@ fn netbox_has_nested_prefixes_ranges_vrfs_and_hosts_with_several_addresses() {
 }
 
 #[test]
+fn a_partial_export_of_netbox_is_warned_of_and_its_comments_may_look_like_rows() {
+    let ledger = Ledger::new();
+    for (export, advice) in [
+        (
+            "Prefix,Comments\n10.0.0.0/24,\"old hosts\n10.0.0.7,b\"",
+            "export All Data",
+        ),
+        (r#"[{"prefix": "10.0.0.0/24"}]"#, "without `brief`"),
+    ] {
+        let said = with_file(&ledger, "import netbox --dry-run", export);
+        assert!(
+            said.code == Some(0) && said.err.contains(advice),
+            "{said:?}"
+        );
+    }
+}
+
+#[test]
 fn metallb_pools_keep_their_names_and_services_their_namespaces() {
     let manifests = "kind: IPAddressPool\nmetadata: {name: edge}\nspec: {addresses: [10.0.0.250 - 10.0.1.5], avoidBuggyIPs: true}\n---\n\
         kind: Service\nmetadata: {name: a, namespace: shop}\nstatus: {loadBalancer: {ingress: [{ip: 10.0.1.1}]}}\n---\n\
@@ -344,6 +362,11 @@ fn an_exported_sheet_runs_no_formula_and_makes_the_same_ledger_again() {
     let (ledger, other) = (Ledger::new(), Ledger::new());
     import(&ledger, "csv", EXAMPLE);
     ledger.prints("reserve 10.20.0.10 --note =1+1");
+    import(
+        &ledger,
+        "csv",
+        "address,note\n10.20.0.150,inside the DHCP pool",
+    );
     ledger.prints("wait claim web db");
     let sheet = ledger.prints("export csv");
     assert!(

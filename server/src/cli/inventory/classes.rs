@@ -176,7 +176,10 @@ impl<'a> Classes<'a> {
                 .entry(name.clone())
                 .or_insert_with(|| Class::new(&entry.at, "", true));
             class.listed.push(ip.into());
-            class.usable.insert(ip.into());
+            // Beside the networks of its class it may lie in a DHCP pool, as in an exported sheet.
+            if class.own == RangeSet::new() {
+                class.usable.insert(ip.into());
+            }
         }
         Ok(name.clone())
     }

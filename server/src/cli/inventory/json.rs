@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use super::cells::clean;
 use super::columns::{Column, meaning};
-use super::model::{Inventory, Place, Reading};
+use super::model::{Inventory, Place, Reading, Source};
 use super::record::Record;
 
 /// Where a nested object has its text: a choice, the device of an interface, a VRF, a gateway.
@@ -18,6 +18,7 @@ const NESTED: [&str; 5] = ["value", "device", "virtual_machine", "name", "ip_add
 struct Page<'a> {
     /// The items on all pages.
     count: Option<usize>,
+    next: Option<String>,
     #[serde(borrow, alias = "data")]
     results: Vec<&'a RawValue>,
 }
@@ -42,6 +43,10 @@ pub(super) fn read(text: &str, file: &Place, reading: Reading<'_>, inventory: &m
         }
     };
     for page in &pages {
+        if page.count.is_none() && page.next.is_some() {
+            let text = "this page does not say how long the list is, so a missing page would go unnoticed; fetch the pages without `start=`";
+            inventory.findings.error(&file.line(1), text);
+        }
         if let Some(count) = page.count.filter(|count| *count > page.results.len()) {
             let (_, seen) = inventory
                 .pages
@@ -65,6 +70,13 @@ pub(super) fn read(text: &str, file: &Place, reading: Reading<'_>, inventory: &m
         if record.is_folder() {
             continue;
         }
+        if index == 0
+            && reading.source == Source::Netbox
+            && !record.values.contains_key(&Column::Status)
+        {
+            let text = "the items have no status, so all count as active; fetch them without `brief` and `fields`";
+            inventory.findings.warn(&record.at, text);
+        }
         match record.has_addresses() {
             true => record.read(reading, inventory),
             false => inventory.findings.error(
@@ -79,6 +91,7 @@ fn pages(text: &str) -> serde_json::Result<Vec<Page<'_>>> {
     if text.trim_start().starts_with('[') {
         return Ok(vec![Page {
             count: None,
+            next: None,
             results: serde_json::from_str(text)?,
         }]);
     }

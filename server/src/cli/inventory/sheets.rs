@@ -9,7 +9,7 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 use super::cells::{clean, looks_like_address, surrounding};
 use super::columns::Header;
-use super::model::{Fault, Findings, Place, Reading};
+use super::model::{Fault, Findings, Place, Reading, Source};
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The separator is chosen by so many rows.
@@ -53,7 +53,9 @@ pub(super) fn decode(bytes: &[u8], file: &Place, findings: &mut Findings) -> Res
 pub(super) fn delimited(text: &str, file: &Place, reading: Reading<'_>) -> Result<Sheet, Fault> {
     let text = format!("{text}\n{END}");
     let score = |separator: &u8| {
-        let rows = rows(&text, *separator, file).take(SAMPLE).flatten();
+        let rows = rows(&text, *separator, file, reading.source)
+            .take(SAMPLE)
+            .flatten();
         let headers = rows.filter_map(|row| Header::of(&row, reading));
         headers.map(|header| header.known()).max()
     };
@@ -63,10 +65,15 @@ pub(super) fn delimited(text: &str, file: &Place, reading: Reading<'_>) -> Resul
         .rev()
         .max_by_key(score)
         .unwrap_or(b',');
-    rows(&text, separator, file).collect()
+    rows(&text, separator, file, reading.source).collect()
 }
 
-fn rows(text: &str, separator: u8, file: &Place) -> impl Iterator<Item = Result<Row, Fault>> {
+fn rows(
+    text: &str,
+    separator: u8,
+    file: &Place,
+    source: Source,
+) -> impl Iterator<Item = Result<Row, Fault>> {
     let mut builder = csv::ReaderBuilder::new();
     builder
         .delimiter(separator)
@@ -85,7 +92,10 @@ fn rows(text: &str, separator: u8, file: &Place) -> impl Iterator<Item = Result<
             let rest = text.get(usize::try_from(position.byte()).ok()?..)?;
             let skipped = rest.bytes().take_while(|byte| *byte == b'\n').count();
             let at = file.line(position.line() + skipped as u64);
-            if record.iter().any(|cell| swallows_rows(cell, separator)) {
+            if record
+                .iter()
+                .any(|cell| swallows_rows(cell, separator, source))
+            {
                 let text =
                     "a quote (\") opens here and takes in the rows below; close it, or remove it";
                 return Some(Err((at, text.to_owned())));
@@ -98,7 +108,7 @@ fn rows(text: &str, separator: u8, file: &Place) -> impl Iterator<Item = Result<
 }
 
 /// Whether a quoted cell runs to the end of the file, or to a quote in a later row.
-fn swallows_rows(cell: &str, separator: u8) -> bool {
+fn swallows_rows(cell: &str, separator: u8, source: Source) -> bool {
     let separator = char::from(separator);
     // Prose has a space behind its commas.
     let is_row = |line: &str| {
@@ -107,7 +117,8 @@ fn swallows_rows(cell: &str, separator: u8) -> bool {
             .any(|field| !field.starts_with(' '))
             && line.split(separator).any(looks_like_address)
     };
-    cell.ends_with(END) || cell.lines().skip(1).any(is_row)
+    // A program closes its quotes, whatever people have written between them.
+    cell.ends_with(END) || source == Source::Csv && cell.lines().skip(1).any(is_row)
 }
 
 /// Whether the file begins as XLSX and ODS (zip) or XLS (compound file) do.

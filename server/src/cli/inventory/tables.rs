@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::cells::{addresses_in, looks_like_address};
 use super::columns::{Column, Header};
 use super::mentions;
-use super::model::{Inventory, Place, Reading};
+use super::model::{Inventory, Place, Reading, Source};
 use super::record::Record;
 use super::sheets::{Row, Sheet};
 
@@ -53,6 +53,13 @@ fn read_sheet(
                 .is_none_or(|old| new.known() >= old.known().min(2))
         };
         if let Some(new) = Header::of(row, reading).filter(is_new) {
+            if reading.source == Source::Netbox
+                && new.has(Column::Network)
+                && !new.has(Column::Full)
+            {
+                let text = "there is no column Marked Utilized, so such prefixes are handed out; export All Data";
+                inventory.findings.warn(&row.at, text);
+            }
             unused.extend(new.unused.values().cloned());
             header = Some(new);
         } else if is_comment(row) {
