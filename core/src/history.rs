@@ -119,6 +119,24 @@ pub fn spans(mut events: Vec<HolderEvent>) -> Vec<Span> {
     spans
 }
 
+/// Of the events that are too old to keep, those that must stay: they say who had each address when the kept history begins.
+pub fn lasting(old: impl IntoIterator<Item = HolderEvent>) -> BTreeMap<Ip, Vec<HolderEvent>> {
+    let mut by_ip: BTreeMap<Ip, Vec<HolderEvent>> = BTreeMap::new();
+    for event in old {
+        by_ip.entry(event.ip).or_default().push(event);
+    }
+    by_ip.retain(|_, events| {
+        let Some(last) = spans(events.clone()).pop().filter(|s| s.until.is_none()) else {
+            return false;
+        };
+        // The first one has the date, and the last one the allocation whose end is to come.
+        let is_needed = |e: &HolderEvent| e.at == last.from || e.holder == last.holder;
+        events.retain(|e| !e.ended && is_same(&e.holder, &last.holder) && is_needed(e));
+        true
+    });
+    by_ip
+}
+
 /// A workload that asks again has a new allocation, and the same address.
 fn is_same(one: &PastHolder, other: &PastHolder) -> bool {
     match (one, other) {

@@ -259,6 +259,56 @@ fn who_had_an_address_is_known_after_it_was_given_to_others() {
 }
 
 #[test]
+fn a_ledger_at_rest_forgets_past_holders_in_time_and_keeps_the_present_one() {
+    let site = Site::start(&["--keep-history=6s"]);
+    std::fs::write(site.path("classes.yaml"), CLASSES).unwrap();
+    assert!(site.run(&["apply", "-f", "classes.yaml"]).status.success());
+    let claim = |name| {
+        let words = [
+            "claim",
+            name,
+            "--class=lan",
+            "--address=192.0.2.3",
+            "--wait",
+        ];
+        assert!(site.run(&words).status.success());
+    };
+    let told = || said(&site.run(&["who", "192.0.2.3", "--history"]));
+    claim("first");
+    wait_for("it is written", || told().contains("default/first"));
+    assert!(site.run(&["release", "first"]).status.success());
+    claim("second");
+    wait_for("only the present holder is known", || {
+        let told = told();
+        told.contains("default/second") && !told.contains("default/first")
+    });
+}
+
+#[test]
+fn the_tenant_of_a_namespace_that_was_made_anew_learns_nothing_of_the_old_one() {
+    let site = Site::start(&[]);
+    std::fs::write(site.path("classes.yaml"), CLASSES).unwrap();
+    assert!(site.run(&["apply", "-f", "classes.yaml"]).status.success());
+    site.user("ann", &["--role", "editor", "--in", "shop"]);
+    let run = |line: &str| {
+        let out = site.run(&line.split(' ').collect::<Vec<_>>());
+        assert!(out.status.success(), "{line}: {}", said(&out));
+    };
+    let history = ["who", "192.0.2.3", "--history"];
+    run("claim secret -n shop --class=lan --address=192.0.2.3 --wait");
+    run("release secret -n shop");
+    wait_for("its own tenant sees that it has ended", || {
+        said(&site.run_as("ann", &history)).contains("Z  20")
+    });
+    run("delete namespace shop --wait");
+    // Times are in seconds.
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    run("claim other -n shop --class=lan --wait");
+    assert!(!said(&site.run_as("ann", &history)).contains("secret"));
+    assert!(said(&site.run(&history)).contains("shop/secret"));
+}
+
+#[test]
 fn a_ledger_that_was_started_again_knows_its_users() {
     let mut site = Site::start(&[]);
     site.user("eve", &["--role", "viewer", "--everywhere"]);

@@ -3,10 +3,10 @@
 use axum::extract::State;
 use axum::routing::get;
 use axum::{Extension, Json, Router};
-use ipledger_core::api::{IPHistory, Kind, PastHolder};
+use ipledger_core::api::{IPHistory, Key, Kind, NamespaceSpec, PastHolder};
 use ipledger_core::history::{Span, spans};
 use ipledger_core::net::Ip;
-use ipledger_core::store::ListOptions;
+use ipledger_core::store::{ListOptions, ReadAt, StoreError, StoreExt};
 
 use super::ApiState;
 use super::access::LongAnswer;
@@ -39,8 +39,7 @@ async fn history(
     loop {
         let page = api.store.list(Kind::IPHistory, &options).await?;
         for object in &page.items {
-            let piece =
-                IPHistory::from_object(object).map_err(ipledger_core::store::StoreError::from)?;
+            let piece = IPHistory::from_object(object).map_err(StoreError::from)?;
             events.extend(piece.spec.events.into_iter().filter(|event| event.ip == ip));
         }
         options.continue_token = page.continue_token;
@@ -48,16 +47,30 @@ async fn history(
             break;
         }
     }
-    let is_shown = |span: &Span| match &span.holder {
-        PastHolder::Claim(namespace, ..) => may_see_claims(&caller, Some(namespace)),
-        PastHolder::Workload(node, ..) => caller.sees_all() || caller.node() == Ok(Some(node)),
-        PastHolder::Outside(_) => caller.sees_all(),
-    };
-    let holders = spans(events).into_iter().filter(is_shown).map(report);
-    let report = HistoryReport {
-        holders: holders.collect(),
-    };
+    let mut holders = Vec::new();
+    for span in spans(events) {
+        if is_shown(&api, &caller, &span).await? {
+            holders.push(report(span));
+        }
+    }
+    let report = HistoryReport { holders };
     Ok((Extension(LongAnswer::new(turn)), Json(report)))
+}
+
+async fn is_shown(api: &ApiState, caller: &Caller, span: &Span) -> Result<bool, StoreError> {
+    Ok(match &span.holder {
+        _ if caller.sees_all() => true,
+        PastHolder::Claim(namespace, ..) if may_see_claims(caller, Some(namespace)) => {
+            // An earlier namespace of this name may have been somebody else's.
+            let key = Key::cluster(Kind::Namespace, namespace);
+            let found = api.store.find::<NamespaceSpec>(&key, ReadAt::Latest);
+            let made = found.await?.and_then(|n| n.metadata.creation_timestamp);
+            span.until
+                .is_none_or(|until| made.is_some_and(|made| made <= until))
+        }
+        PastHolder::Workload(node, ..) => caller.node() == Ok(Some(node)),
+        PastHolder::Claim(..) | PastHolder::Outside(_) => false,
+    })
 }
 
 fn report(span: Span) -> HolderReport {

@@ -4,7 +4,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use ipledger_core::api::{HolderEvent, IPHistory, IPHistorySpec, Key, Kind, Timestamp};
-use ipledger_core::history::events;
+use ipledger_core::history::{events, lasting};
 use ipledger_core::runtime::{Change, Clock, ControllerError, Observer};
 use ipledger_core::store::{
     ListOptions, Part, Preconditions, ReadAt, Revision, Store, StoreError, StoreExt,
@@ -28,8 +28,8 @@ const TOGETHER: Duration = Duration::from_secs(2);
 const FULL: usize = 1_000;
 /// How often what is too old is removed.
 const CLEANING: Duration = Duration::from_secs(600);
-/// Objects, of which the oldest ones go first: to say who had an address, all are read.
-const PIECES: usize = 1_000;
+/// At most so many events are kept, beside those of present holders: to say who had an address, all are read.
+const MOST: usize = 1_000_000;
 /// The object that further events are added to.
 const LATEST: &str = "latest";
 
@@ -70,22 +70,26 @@ impl History {
     async fn write(&self) {
         let latest = Key::cluster(Kind::IPHistory, LATEST);
         let mut reached = None;
-        let mut cleaned: Option<Duration> = None;
+        let mut next_cleaning = Duration::ZERO;
         loop {
-            self.news.notified().await;
-            self.clock.sleep(TOGETHER).await;
-            let now = self.clock.now();
-            if let Err(error) = self.add(&latest, &mut reached, now).await {
-                tracing::warn!(%error, "who has got addresses is written down later");
-                self.news.notify_one();
-                continue;
+            let wait = next_cleaning.saturating_sub(self.clock.monotonic());
+            let has_news = tokio::select! {
+                biased;
+                () = self.news.notified() => true,
+                () = self.clock.sleep(wait) => false,
+            };
+            if has_news {
+                self.clock.sleep(TOGETHER).await;
+                if let Err(error) = self.add(&latest, &mut reached, self.clock.now()).await {
+                    tracing::warn!(%error, "who has got addresses is written down later");
+                    self.news.notify_one();
+                }
             }
-            let at = self.clock.monotonic();
-            if cleaned.is_none_or(|before| at.saturating_sub(before) > CLEANING) {
-                cleaned = Some(at);
-                if let Err(error) = self.clean(now).await {
+            if self.clock.monotonic() >= next_cleaning {
+                if let Err(error) = self.clean(self.clock.now()).await {
                     tracing::warn!(%error, "old history is removed later");
                 }
+                next_cleaning = self.clock.monotonic() + self.keep.clamp(TOGETHER, CLEANING);
             }
         }
     }
@@ -129,8 +133,7 @@ impl History {
             let full = std::mem::replace(&mut record.spec.events, rest);
             let mut old = IPHistory::default();
             // In the order of time.
-            let at = full.first().map_or(0, |event| event.at.unix());
-            old.metadata.name = format!("{at:012}-{}", uuid::Uuid::new_v4());
+            old.metadata.name = format!("{:012}-{}", now.unix(), uuid::Uuid::now_v7());
             old.spec.reached = now;
             old.spec.events = full;
             self.store.create_resource(&old).await?;
@@ -146,33 +149,56 @@ impl History {
         Ok(())
     }
 
+    /// Removes the events that are older than the history is kept, but for those of who had an address then.
     async fn clean(&self, now: Timestamp) -> Result<(), StoreError> {
         let mut options = ListOptions {
             limit: Some(20),
             ..ListOptions::default()
         };
+        // In the order of time, as their names are.
         let mut pieces = Vec::new();
         loop {
             let page = self.store.list(Kind::IPHistory, &options).await?;
             for object in &page.items {
-                let piece = IPHistory::from_object(object)?;
-                if piece.metadata.name != LATEST {
-                    pieces.push((piece.key(), piece.spec.reached));
-                }
+                let IPHistorySpec {
+                    reached, events, ..
+                } = IPHistory::from_object(object)?.spec;
+                let oldest = events.iter().map(|event| event.at).min();
+                pieces.push((object.key(), events.len(), oldest, reached));
             }
             options.continue_token = page.continue_token;
             if options.continue_token.is_none() {
                 break;
             }
         }
-        // Their names are in the order of time.
-        let too_many = pieces.len().saturating_sub(PIECES);
-        for (number, (key, reached)) in pieces.iter().enumerate() {
-            if number < too_many || now.since(*reached) > self.keep {
-                match self.store.delete(key, &Preconditions::default()).await {
-                    Ok(_) | Err(StoreError::NotFound { .. }) => {}
-                    Err(e) => return Err(e),
-                }
+        let mut count = 0;
+        let too_many = pieces.iter().rev().find_map(|(_, events, _, reached)| {
+            count += events;
+            (count > MOST).then_some(*reached)
+        });
+        let is_old = |at: Timestamp| now.since(at) > self.keep || Some(at) < too_many;
+
+        let mut with_old = Vec::new();
+        for (key, _, oldest, _) in &pieces {
+            if oldest.is_some_and(is_old) {
+                let piece = self.store.find::<IPHistorySpec>(key, ReadAt::Latest);
+                with_old.extend(piece.await?);
+            }
+        }
+        let events = with_old.iter().flat_map(|piece| &piece.spec.events);
+        let lasting = lasting(events.filter(|event| is_old(event.at)).cloned());
+        let stays = |event: &HolderEvent| {
+            !is_old(event.at) || lasting.get(&event.ip).is_some_and(|of| of.contains(event))
+        };
+        // Oldest first: if this is cut off, no beginning is left without its end.
+        for mut piece in with_old {
+            let before = piece.spec.events.len();
+            piece.spec.events.retain(stays);
+            if piece.spec.events.is_empty() && piece.metadata.name != LATEST {
+                let any = Preconditions::default();
+                self.store.delete(&piece.key(), &any).await?;
+            } else if piece.spec.events.len() < before {
+                self.store.update(piece.to_object()?, Part::Main).await?;
             }
         }
         Ok(())
@@ -236,4 +262,68 @@ impl Working for History {
     }
 
     fn resync(&self) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use ipledger_core::api::PastHolder;
+    use ipledger_core::history::spans;
+    use ipledger_core::net::Ip;
+    use ipledger_core::store::MemoryStore;
+
+    use super::*;
+    use crate::clock::SystemClock;
+
+    fn event(at: u64, ip: &str, name: &str, ended: bool) -> HolderEvent {
+        HolderEvent {
+            at: Timestamp::from_unix(at),
+            ip: Ip::parse(ip).unwrap(),
+            holder: PastHolder::Claim("a".to_owned(), name.to_owned(), name.to_owned()),
+            ended,
+        }
+    }
+
+    #[tokio::test]
+    async fn a_holder_is_forgotten_when_its_end_is_too_old_and_not_when_its_beginning_is() {
+        let history = History {
+            store: Arc::new(MemoryStore::default()),
+            clock: Arc::new(SystemClock::new()),
+            keep: Duration::from_secs(100),
+            seen: Mutex::default(),
+            news: Notify::new(),
+        };
+        let store = &history.store;
+        let (one, other) = ("10.0.0.1", "10.0.0.2");
+        for (name, events) in [
+            ("1", vec![event(10, one, "first", false)]),
+            ("2", vec![event(15, other, "stays", false)]),
+            (
+                LATEST,
+                vec![
+                    event(20, one, "first", true),
+                    event(20, one, "second", false),
+                    event(150, one, "second", true),
+                ],
+            ),
+        ] {
+            let mut piece = IPHistory::default();
+            (piece.metadata.name, piece.spec.events) = (name.to_owned(), events);
+            store.create_resource(&piece).await.unwrap();
+        }
+        let after = async |now| {
+            history.clean(Timestamp::from_unix(now)).await.unwrap();
+            let pieces = store.list_all::<IPHistorySpec>().await.unwrap();
+            let events = pieces.into_iter().flat_map(|piece| piece.spec.events);
+            let spans = spans(events.collect()).into_iter();
+            let dates = spans.map(|span| (span.from.unix(), span.until.map(Timestamp::unix)));
+            dates.collect::<Vec<_>>()
+        };
+        let (first, stays, second) = ((10, Some(20)), (15, None), (20, Some(150)));
+        assert_eq!(after(120).await, [first, stays, second]);
+        assert_eq!(after(121).await, [stays, second]);
+        assert_eq!(after(251).await, [stays]);
+        let revision = store.barrier(Kind::IPHistory).await.unwrap();
+        assert_eq!(after(9_999).await, [stays]);
+        assert_eq!(store.barrier(Kind::IPHistory).await.unwrap(), revision);
+    }
 }
