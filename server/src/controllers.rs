@@ -85,6 +85,8 @@ pub struct Settings {
     pub binding: BinderOptions,
     /// For how long it is known who had an address.
     pub history: Duration,
+    /// Whether the ledger is a Kubernetes cluster, where every pod has an object.
+    pub in_cluster: bool,
     /// The load balancer of classes that name none.
     pub pin: Pin,
     /// The namespace of MetalLB.
@@ -97,6 +99,7 @@ impl Default for Settings {
         Settings {
             binding: BinderOptions::default(),
             history: HISTORY_KEPT,
+            in_cluster: false,
             pin: Pin::NONE,
             #[cfg(feature = "kube")]
             metallb: "metallb-system".to_owned(),

@@ -180,6 +180,10 @@ async fn what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his
     delete(&cluster, &["pod", "db-0", "-n", TEAM]);
     pod(&cluster, "db-0", None, &json!({"phase": "Pending"}));
     until_held(&cluster, "n2", &["machine", "vxlan"]);
+    // An agent has no collector, and finds out by itself who lives.
+    let refused = agent.cli(&["ipam", "release", "--node", "n2"]);
+    let why = String::from_utf8_lossy(&refused.stderr);
+    assert!(why.contains("machine still live"), "{refused:?}");
     delete(&cluster, &["virtualmachineinstance", "machine", "-n", TEAM]);
     eventually("nothing is left of the node", || {
         held(&cluster, "n2").is_none() && !cluster.ctl(&["get", "ipblock"]).contains("n2")
@@ -243,6 +247,23 @@ async fn what_pods_and_nodes_leave_behind_comes_back_and_whoever_lives_keeps_his
     cluster.ctl(&["label", "node", "moving", &format!("{MIGRATING}-")]);
     eventually("the migration is over", || blocks("moving") == 1);
     assert_eq!(held(&cluster, "n1").unwrap(), ["other"]);
+
+    // The last pod of its node has had many sandboxes. Their addresses go together.
+    for n in 0..10 {
+        assign(&format!("sandbox-{n}"), "n1", &["--attr=pod=other", &team]);
+    }
+    let writes = || {
+        let is_write =
+            |request: &str| request.starts_with("update") && request.contains("ipholders");
+        let all = cluster.audit().into_iter();
+        all.filter(|answer| answer.account.ends_with("-collector") && is_write(&answer.request))
+            .count()
+    };
+    let before = writes();
+    delete(&cluster, &["pod", "other", "-n", TEAM]);
+    until_held(&cluster, "n1", &[]);
+    eventually("the audit log has it", || writes() > before);
+    assert!(writes() - before < 5, "{before}, then {}", writes());
     assert!(collector.stop().success());
     cluster.assert_nothing_was_denied();
 }

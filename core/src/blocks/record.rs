@@ -62,8 +62,12 @@ impl IPHolderSpec {
         }
         let mut used = self.used(&ask.handle);
         let mut ips = Vec::new();
+        // A sandbox that lost its power gave nothing back, and its pod keeps the collector from doing so.
+        let pod = pod_of(&ask.attributes);
+        let is_earlier = |held: &Allocation| pod.is_some() && held.pod() == pod;
         for ip in &ask.ips {
-            if !used.insert(*ip) {
+            let mut all = self.allocations.values();
+            if !used.insert(*ip) && !all.any(|held| is_earlier(held) && held.ips.contains(ip)) {
                 let by = self.who(*ip);
                 return Err(Refused::Taken { ip: *ip, by }.into());
             }
@@ -81,6 +85,12 @@ impl IPHolderSpec {
                 used.insert(ip);
                 ips.push(ip);
             }
+        }
+        if !ask.ips.is_empty() {
+            self.allocations.retain(|_, held| {
+                held.ips.retain(|ip| !ask.ips.contains(ip));
+                !held.ips.is_empty()
+            });
         }
         self.freed.retain(|ip| !ips.contains(ip));
         self.cooling.retain(|rest| !ips.contains(&rest.ip));
@@ -298,6 +308,20 @@ impl IPHolderSpec {
         let lent = self.lent.iter().map(|lent| lent.ip);
         Occupancy::of(held.chain(rests.map(|rest| rest.ip)).chain(lent))
     }
+}
+
+impl Allocation {
+    /// Namespace, name and, if it was told, uid of the pod that it is for.
+    pub(crate) fn pod(&self) -> Option<PodName<'_>> {
+        pod_of(&self.attributes)
+    }
+}
+
+type PodName<'a> = (&'a str, &'a str, Option<&'a str>);
+
+fn pod_of(attributes: &BTreeMap<String, String>) -> Option<PodName<'_>> {
+    let says = |name| attributes.get(name).map(String::as_str);
+    Some((says("namespace")?, says("pod")?, says("uid")))
 }
 
 /// Whether an allocation is what the request would have got.

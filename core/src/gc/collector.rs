@@ -10,7 +10,7 @@ use super::judge;
 use super::live_list::LiveList;
 use super::patience::{Around, Due, Node, Patience};
 use super::tally::{self, Tallies, Tally};
-use super::workloads::Workloads;
+use super::workloads::{EVIDENCE, Workloads};
 use crate::api::{
     IPAMConfigSpec, IPBlock, IPBlockSpec, IPHolder, IPHolderSpec, Key, Kind, NodeSpec,
 };
@@ -32,8 +32,6 @@ const SILENCE: Duration = Duration::from_secs(2 * 3_600);
 /// After some at once, records are cleaned at this pace: whoever assigns addresses meanwhile needs the store, too.
 const AT_ONCE: u32 = 20;
 const PACE: Duration = Duration::from_millis(100);
-/// What says who lives.
-const EVIDENCE: [Kind; 3] = [Kind::Node, Kind::Pod, Kind::VirtualMachineInstance];
 
 /// Releases what nobody has any more who lives. Run it in a [`Controller`](crate::runtime::Controller).
 ///
@@ -95,6 +93,13 @@ impl State {
     fn observe_records(&mut self, change: &Change, space: &Space, now: Duration) -> Vec<Key> {
         let name = &change.key.name;
         match change.key.kind {
+            // What cannot be read exists all the same, and condemns nothing (rule unknown-is-not-gone).
+            Kind::Node if change.is_unreadable() => {
+                self.nodes.insert(name.clone(), Node::default());
+            }
+            Kind::IPAMConfig if name == "default" && change.is_unreadable() => {
+                self.config.leak_grace_seconds = 0;
+            }
             Kind::IPHolder => {
                 match change.after::<IPHolderSpec>() {
                     Some(holder) => self.holders.insert(name.clone(), holder),
@@ -215,6 +220,14 @@ impl Collector {
         }
     }
 
+    /// The ledger is a Kubernetes cluster, where every pod has an object. So a pod is gone also if no other one is left
+    /// on its node.
+    #[must_use]
+    pub fn in_cluster(self) -> Collector {
+        self.state().workloads.are_all = true;
+        self
+    }
+
     /// What nobody has any more, and when it will be released.
     pub fn leaks(&self) -> Vec<Leak> {
         let (state, now) = (self.state(), self.clock.monotonic());
@@ -226,14 +239,21 @@ impl Collector {
         state.holders.iter().flat_map(of).collect()
     }
 
-    /// The handles on a node whose workloads live, whatever has become of the node.
-    pub fn living(&self, node: &str) -> Vec<String> {
-        let state = self.state();
-        let Some(holder) = state.holders.get(node) else {
-            return Vec::new();
+    /// Addresses of pools that a pod shows although the ledger has given them to nobody, or to another pod.
+    pub fn strays(&self) -> Vec<(Ip, Key)> {
+        let (space, state) = (self.blocks.space(), self.state());
+        let records = state.holders.values();
+        let allocations = records.flat_map(|holder| holder.spec.allocations.values());
+        let held = allocations.flat_map(|held| held.ips.iter().map(move |ip| (*ip, held)));
+        let held: BTreeMap<Ip, _> = held.collect();
+        let is_stray = |(ip, pod): &&(Ip, Key)| match held.get(ip) {
+            Some(held) => held
+                .pod()
+                .is_some_and(|(namespace, name, _)| Key::pod(namespace, name) != *pod),
+            None => space.place(*ip).is_some(),
         };
-        let living = judge::living(holder, state.nodes.get(node), &state.workloads);
-        living.cloned().collect()
+        let strays = state.workloads.of_pods().filter(is_stray);
+        strays.cloned().collect()
     }
 
     /// The node and the handle that hold an address.
@@ -322,8 +342,10 @@ impl Collector {
     pub fn is_empty(&self) -> bool {
         let state = self.state();
         state.holders.is_empty()
+            && state.nodes.is_empty()
             && state.patience.is_empty()
-            && state.workloads == Workloads::default()
+            && state.reclaimed.keys().all(|(_, node)| node.is_empty())
+            && state.workloads.is_empty()
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -18,7 +18,7 @@ mod tally;
 mod workloads;
 
 pub use collector::Collector;
-pub use judge::Rule;
+pub use judge::{Rule, survivors};
 pub use live_list::LiveList;
 pub use patience::Leak;
 pub use tally::{Tallies, Tally};

@@ -8,6 +8,12 @@ use crate::api::{
 };
 use crate::net::Ip;
 use crate::runtime::Change;
+use crate::store::{ListOptions, Store, StoreError};
+
+/// The kinds that say who lives.
+pub(super) const EVIDENCE: [Kind; 3] = [Kind::Node, Kind::Pod, Kind::VirtualMachineInstance];
+/// Objects that are read at once.
+const PAGE: usize = 500;
 
 /// Who lives, from all three sources: pods, virtual machines and the lists of hosts. Only the little is kept that says which
 /// addresses they have.
@@ -20,6 +26,8 @@ pub(super) struct Workloads {
     on_node: BTreeMap<String, usize>,
     /// What there is of each virtual machine, by namespace and name: itself, and its pods. It has two while it moves.
     of_vm: BTreeSet<((String, String), Key)>,
+    /// Every pod there is has an object, also on a node that shows none.
+    pub(super) are_all: bool,
 }
 
 /// One that has not ended.
@@ -101,9 +109,11 @@ impl Evidence for Node {
 }
 
 impl Workload {
-    /// Whether this is its uid.
+    /// Whether this is its uid, or may be: that of an unreadable object is not known.
     pub(super) fn is_called(&self, uid: &str) -> bool {
-        self.uid.eq_ignore_ascii_case(uid) || self.hash.as_deref() == Some(uid)
+        self.uid.is_empty()
+            || self.uid.eq_ignore_ascii_case(uid)
+            || self.hash.as_deref() == Some(uid)
     }
 
     /// Whether it runs there, as far as that is said.
@@ -119,10 +129,47 @@ struct Network {
 }
 
 impl Workloads {
+    /// Who lives now, read from the store.
+    pub(super) async fn read(store: &dyn Store) -> Result<Workloads, StoreError> {
+        let mut workloads = Workloads::default();
+        for kind in EVIDENCE {
+            let mut options = ListOptions {
+                limit: Some(PAGE),
+                ..ListOptions::default()
+            };
+            loop {
+                let page = store.list_typed(kind, &options).await?;
+                for object in page.items {
+                    workloads.observe(&Change::new(object.key(), None, Some(object)));
+                }
+                for error in page.corrupt {
+                    let StoreError::Corrupt { key, .. } = error else {
+                        return Err(error);
+                    };
+                    workloads.observe(&Change::unreadable(key));
+                }
+                options.continue_token = page.continue_token;
+                if options.continue_token.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(workloads)
+    }
+
     /// Takes in a change of a pod, a virtual machine or a node; returns the nodes that it is or was on, and the addresses that it
     /// shows or has shown.
     pub(super) fn observe(&mut self, change: &Change) -> (BTreeSet<String>, BTreeSet<Ip>) {
-        if change.key.kind == Kind::VirtualMachineInstance {
+        let is_vm = change.key.kind == Kind::VirtualMachineInstance;
+        if change.is_unreadable() {
+            // Only its name is known, and that it exists (rule unknown-is-not-gone).
+            let unknown = Workload {
+                vm: is_vm.then(|| change.key.name.clone()),
+                ..Workload::default()
+            };
+            return self.put(&change.key, Some(unknown));
+        }
+        if is_vm {
             let vm = change.after::<VirtualMachineInstanceSpec>();
             return self.put(&change.key, vm.and_then(|vm| vm.workload()));
         }
@@ -192,13 +239,24 @@ impl Workloads {
 
     /// Whether anybody tells what runs on a node. Where no pod is shown at all, that one is missing says nothing.
     pub(super) fn tells_of(&self, node: &str) -> bool {
-        self.on_node.contains_key(node)
+        self.are_all || self.on_node.contains_key(node)
+    }
+
+    /// Each address that a pod shows, with that pod.
+    pub(super) fn of_pods(&self) -> impl Iterator<Item = &(Ip, Key)> {
+        self.shown.iter().filter(|(_, key)| key.kind == Kind::Pod)
+    }
+
+    /// Whether it knows of nobody.
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty() && self.on_node.is_empty() && self.is_consistent()
     }
 
     /// Whether each index is what the workloads say.
     pub(super) fn is_consistent(&self) -> bool {
         let mut anew = Workloads {
             on_node: self.on_node.clone(),
+            are_all: self.are_all,
             ..Workloads::default()
         };
         for (key, workload) in &self.all {

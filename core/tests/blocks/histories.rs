@@ -1,10 +1,11 @@
 //! Random histories of pods that come and go, nodes that vanish and return, and collectors that are started again. Whoever
-//! lives keeps his addresses after each step, and in the end nobody else has any.
+//! lives keeps his addresses after each step, and the others are back within the grace.
 
-use std::collections::BTreeMap;
-use std::time::Instant;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 
 use ipledger_core::api::{Key, Kind};
+use ipledger_core::runtime::Clock;
 
 use crate::ground::HISTORIES;
 use crate::leaks::{GRACE, Gc, of_pod};
@@ -31,8 +32,11 @@ struct History<'a> {
     dice: Dice,
     /// Whether the collector is started again now and then.
     restarts: bool,
+    nodes: BTreeSet<&'static str>,
     /// The addresses of those who live, by pod.
     alive: BTreeMap<String, (String, Vec<String>)>,
+    /// When the addresses of those who have died must be back, by node and handle.
+    due: BTreeMap<String, Duration>,
     log: Vec<String>,
 }
 
@@ -40,11 +44,8 @@ impl<'a> History<'a> {
     async fn step(&mut self) {
         let node = NODES[self.dice.roll(3)];
         let pod = format!("p{}", self.dice.roll(6));
-        let has_node = self
-            .world
-            .names(Kind::Node)
-            .await
-            .contains(&node.to_owned());
+        let has_node = self.nodes.contains(node);
+        let mut has_scanned = false;
         match self.dice.roll(12) {
             0..=3 if has_node && !self.alive.contains_key(&pod) => self.start(node, &pod).await,
             4 | 5 if self.alive.contains_key(&pod) => {
@@ -68,31 +69,35 @@ impl<'a> History<'a> {
                 for pod in there.collect::<Vec<_>>() {
                     self.die(&pod).await;
                 }
-                self.gc
-                    .delete(&Key::pod("default", format!("daemon-{node}")))
-                    .await;
+                self.nodes.remove(node);
                 self.gc.delete(&Key::cluster(Kind::Node, node)).await;
             }
             8 if !has_node => self.join(node).await,
             9 if self.restarts => {
                 self.log.push("the collector starts again".to_owned());
-                self.gc = Gc::of(self.world).await;
+                self.gc = Gc::in_cluster(self.world).await;
+                let anew = self.after_grace();
+                self.due.values_mut().for_each(|due| *due = anew);
             }
             9 => {}
             _ => {
                 let seconds = self.dice.roll(GRACE as usize) as u64;
                 self.log.push(format!("{seconds} s pass"));
                 self.gc.scan_after(seconds).await;
+                has_scanned = true;
             }
         }
-        self.check().await;
+        self.check(has_scanned).await;
     }
 
-    /// A node with something on it that tells of it.
-    async fn join(&mut self, node: &str) {
+    fn after_grace(&self) -> Duration {
+        self.world.clock.monotonic() + Duration::from_secs(GRACE)
+    }
+
+    async fn join(&mut self, node: &'static str) {
         self.log.push(format!("{node} joins"));
         self.world.node(node).await;
-        self.gc.run(&format!("daemon-{node}"), node, &[]).await;
+        self.nodes.insert(node);
         self.world.caught_up().await;
     }
 
@@ -106,16 +111,23 @@ impl<'a> History<'a> {
         let ips = self.world.assign(node, of_pod(pod, 1, 1)).await;
         let ips = ips.unwrap_or_else(|e| panic!("{e}: {:#?}", self.log));
         let ips = ips.iter().map(ToString::to_string).collect();
+        self.due.remove(&format!("{node}/{pod}"));
         self.alive.insert(pod.to_owned(), (node.to_owned(), ips));
     }
 
     async fn die(&mut self, pod: &str) {
         self.gc.delete(&Key::pod("default", pod)).await;
-        self.alive.remove(pod);
+        let (node, _) = self.alive.remove(pod).unwrap();
+        self.due.insert(format!("{node}/{pod}"), self.after_grace());
     }
 
-    async fn check(&self) {
+    async fn check(&self, has_scanned: bool) {
         let held = self.world.held().await;
+        let now = self.world.clock.monotonic();
+        for holder in held.values().filter(|_| has_scanned) {
+            let is_late = self.due.get(holder).is_some_and(|due| *due <= now);
+            assert!(!is_late, "{holder} is not back: {:#?}", self.log);
+        }
         for (pod, (node, ips)) in &self.alive {
             for ip in ips {
                 let holder = held.get(&ip.parse().unwrap());
@@ -130,7 +142,7 @@ impl<'a> History<'a> {
         self.log.push("rest".to_owned());
         self.gc.scan_after(GRACE).await;
         self.gc.scan().await;
-        self.check().await;
+        self.check(true).await;
         let held = self.world.held().await;
         assert_eq!(held.len(), 2 * self.alive.len(), "{:#?}", self.log);
         let mut end: Vec<String> = held.into_values().collect();
@@ -145,14 +157,14 @@ async fn play(seed: u64, restarts: bool) -> Vec<String> {
     with(&[("10.0.0.0/26", 30), ("fd00::/122", 126)], async |world| {
         let mut history = History {
             world,
-            gc: Gc::of(world).await,
+            gc: Gc::in_cluster(world).await,
             dice: Dice(seed),
             restarts,
+            nodes: BTreeSet::from(["n1", "n2"]),
             alive: BTreeMap::new(),
+            due: BTreeMap::new(),
             log: vec![format!("seed {seed}")],
         };
-        history.gc.run("daemon-n1", "n1", &[]).await;
-        history.gc.run("daemon-n2", "n2", &[]).await;
         for _ in 0..40 {
             history.step().await;
         }

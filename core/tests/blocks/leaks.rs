@@ -4,18 +4,20 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use ipledger_core::api::{
-    CONFIG_HASH, IPAMConfigSpec, IPBlock, IPHolderSpec, Key, Kind, Node, Pod, PodIp, PodSpec,
-    VM_NAME, VirtualMachineInstance, VmInterface,
+    CONFIG_HASH, IPAMConfigSpec, IPBlock, IPHolderSpec, Key, Kind, Node, Object, Pod, PodIp,
+    PodSpec, VM_NAME, VirtualMachineInstance, VmInterface,
 };
-use ipledger_core::blocks::{Assign, Request};
-use ipledger_core::gc::{Collector, LiveList, Rule};
+use ipledger_core::blocks::{Assign, Refused, Request};
+use ipledger_core::gc::{Collector, LiveList, Rule, survivors};
 use ipledger_core::net::Ip;
 use ipledger_core::runtime::{
     Change, Clock, Event, EventSink, Informer, MeteredStore, Next, Observer, Progress, Reconciler,
 };
-use ipledger_core::store::{Part, Preconditions, Revision, Store, StoreExt};
+use ipledger_core::store::{Part, Preconditions, ReadAt, Revision, Store, StoreExt};
+use serde_json::json;
 use tokio::task::AbortHandle;
 
+use crate::ground::HISTORIES;
 use crate::world::{World, ask, with};
 
 /// As long as a leak is only suspected without a configuration.
@@ -65,15 +67,24 @@ impl Observer for Eyes {
 
 impl Gc<'_> {
     pub async fn of(world: &World) -> Gc<'_> {
+        Gc::made(world, |collector| collector).await
+    }
+
+    /// One that knows that every pod has an object.
+    pub async fn in_cluster(world: &World) -> Gc<'_> {
+        Gc::made(world, Collector::in_cluster).await
+    }
+
+    async fn made(world: &World, with: fn(Collector) -> Collector) -> Gc<'_> {
         let (store, clock, progress) = (world.store.clone(), world.clock.clone(), Progress::new());
         let asked = MeteredStore::new(store.clone(), clock.clone());
         let said = Arc::new(Said::default());
-        let collector = Arc::new(Collector::new(
+        let collector = Arc::new(with(Collector::new(
             Arc::new(asked.clone()),
             clock.clone(),
             progress.clone(),
             said.clone(),
-        ));
+        )));
         let eyes: Arc<dyn Observer> = Arc::new(Eyes(collector.clone()));
         let informer = Informer::new(store, clock, progress.clone(), vec![eyes]);
         let informer = world.show(informer, progress, Collector::KINDS).await;
@@ -291,7 +302,8 @@ async fn a_pod_that_its_node_knows_by_another_uid_or_that_names_no_node_keeps_it
         assert_eq!(gc.held().await, 2);
         gc.delete(&node("n1")).await;
         gc.scan().await;
-        assert_eq!(gc.collector.living("n1"), ["nowhere", "proxy"]);
+        let living = survivors(&*w.store, "n1").await.unwrap();
+        assert_eq!(living, ["nowhere", "proxy"]);
     })
     .await;
 }
@@ -592,6 +604,7 @@ async fn nothing_is_written_or_remembered_when_nothing_leaks() {
         assert_eq!(w.store.barrier(Kind::IPHolder).await.unwrap(), revision);
         w.blocks.ask("n1", Request::Vacate).await.unwrap();
         gc.delete(&node("n1")).await;
+        gc.delete(&node("n2")).await;
         gc.delete(&Key::pod("default", "web")).await;
         gc.scan().await;
         gc.scan().await;
@@ -743,6 +756,181 @@ async fn a_block_that_was_taken_and_never_listed_goes_although_its_node_lives() 
             .await;
         gc.scan_after(60).await;
         assert_eq!(w.names(Kind::IPBlock).await, [""; 0]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn in_a_cluster_the_last_pod_of_a_node_leaves_nothing_behind_when_it_is_deleted() {
+    with(POOLS, async |w| {
+        let gc = Gc::in_cluster(w).await;
+        let ip = gc.assign("n1", "job").await;
+        gc.run("job", "n1", &[&ip]).await;
+        gc.delete(&Key::pod("default", "job")).await;
+        gc.scan_after(GRACE).await;
+        assert_eq!(gc.held().await, 0);
+    })
+    .await;
+}
+
+/// Writes the object of this key in a form that is not one of its kind.
+async fn damage(w: &World, key: &Key) {
+    let broken = json!({"apiVersion": key.kind.api_version(), "kind": key.kind.name(),
+        "metadata": {"namespace": key.namespace, "name": key.name}, "spec": "damaged"});
+    let mut broken = Object::from_value(broken).unwrap();
+    match w.store.get(key, ReadAt::Latest).await {
+        Ok(old) => {
+            broken.metadata = old.metadata;
+            w.store.update(broken, Part::Main).await.unwrap()
+        }
+        Err(_) => w.store.create(broken).await.unwrap(),
+    };
+}
+
+#[tokio::test]
+async fn a_node_pod_or_configuration_that_cannot_be_read_is_not_gone() {
+    let config = Key::cluster(Kind::IPAMConfig, "default");
+    for damaged in [Key::pod("default", "web"), config] {
+        with(POOLS, async |w| {
+            w.one("n1", "host").await;
+            let web = [("pod", "web"), ("namespace", "default"), ("uid", "u")];
+            let web = with_attributes(ask("web", 1, 0), &web);
+            w.assign("n2", web).await.unwrap();
+            damage(w, &node("n1")).await;
+            damage(w, &damaged).await;
+            let gc = Gc::in_cluster(w).await;
+            gc.scan_after(10 * GRACE).await;
+            assert_eq!(gc.held().await, 2, "{damaged}");
+            gc.delete(&node("n1")).await;
+            gc.delete(&damaged).await;
+            gc.scan_after(GRACE).await;
+            assert_eq!(gc.held().await, 0, "{damaged}");
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn hundreds_of_deleted_nodes_are_cleaned_in_one_scan_although_one_fails() {
+    with(&[("10.0.0.0/16", 28)], async |w| {
+        let gc = Gc::of(w).await;
+        for i in 0..3 * HISTORIES {
+            let name = format!("gone-{i}");
+            w.node(&name).await;
+            gc.assign(&name, "dead").await;
+            gc.delete(&node(&name)).await;
+        }
+        let stuck = Key::cluster(Kind::IPHolder, "gone-1");
+        damage(w, &stuck).await;
+        w.caught_up().await;
+        for key in gc.collector.all_keys() {
+            // The collector paces itself.
+            w.clock.advance(1);
+            let pass = gc.collector.reconcile(&key).await;
+            // The work queue retries a failed pass with back-off.
+            assert_eq!(matches!(pass.next, Next::Failed(_)), key == stuck, "{key}");
+        }
+        assert_eq!(w.names(Kind::IPHolder).await, ["gone-1"]);
+        assert_eq!(w.names(Kind::IPBlock).await.len(), 1);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn nothing_is_remembered_of_thousands_of_nodes_blocks_and_pods_that_came_and_went() {
+    let is_long = std::env::var_os("IPLEDGER_LONG_SEARCH").is_some();
+    with(POOLS, async |w| {
+        let gc = Gc::of(w).await;
+        let mut there = vec!["n1".to_owned(), "n2".to_owned()];
+        for i in 0..if is_long { 10_000 } else { HISTORIES } {
+            let name = format!("node-{i}");
+            w.node(&name).await;
+            let ip = gc.assign(&name, &name).await;
+            gc.run(&name, &name, &[&ip]).await;
+            there.push(name.clone());
+            gc.delete(&Key::pod("default", name)).await;
+            // Not in the order in which they came.
+            let gone = there.swap_remove(i as usize * 7 % there.len());
+            gc.delete(&node(&gone)).await;
+            gc.scan_after(1).await;
+        }
+        for name in there {
+            gc.delete(&node(&name)).await;
+        }
+        gc.scan_after(1).await;
+        assert!(gc.collector.is_empty());
+        assert_eq!(w.names(Kind::IPBlock).await, [""; 0]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_node_whose_blocks_are_full_of_leaks_assigns_again_once_they_are_collected() {
+    with(&[("10.0.0.0/24", 31)], async |w| {
+        let gc = Gc::in_cluster(w).await;
+        for i in 0..40 {
+            gc.assign("n1", &format!("dead-{i}")).await;
+        }
+        assert!(w.assign("n1", ask("next", 1, 0)).await.is_err());
+        gc.scan_after(GRACE).await;
+        w.one("n1", "next").await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_node_keeps_its_last_block_of_each_family() {
+    with(POOLS, async |w| {
+        let gc = Gc::of(w).await;
+        w.assign("n1", ask("both", 1, 1)).await.unwrap();
+        w.assign("n1", ask("six", 0, 1)).await.unwrap();
+        w.release("n1", "both").await;
+        gc.scan_after(10 * GRACE).await;
+        assert_eq!(w.names(Kind::IPBlock).await.len(), 2);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_next_sandbox_of_a_pod_takes_over_the_address_that_it_names() {
+    with(POOLS, async |w| {
+        let fixed = |handle, uid| {
+            let pod = [("pod", "db"), ("namespace", "default"), ("uid", uid)];
+            Assign {
+                ips: vec![Ip::parse("10.0.0.7").unwrap()],
+                ..with_attributes(ask(handle, 0, 0), &pod)
+            }
+        };
+        w.assign("n1", fixed("old", "u")).await.unwrap();
+        for (node, uid) in [("n1", "another"), ("n2", "u")] {
+            let refused = w.assign(node, fixed("new", uid)).await.unwrap_err();
+            assert!(matches!(refused, Refused::Taken { .. }), "{refused}");
+        }
+        w.assign("n1", fixed("new", "u")).await.unwrap();
+        assert!(w.release("n1", "old").await.is_empty());
+        assert_eq!(Vec::from_iter(w.held().await.into_values()), ["n1/new"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_pod_that_shows_an_address_which_is_not_its_own_is_named_and_nothing_is_freed() {
+    with(POOLS, async |w| {
+        let gc = Gc::of(w).await;
+        let ip = gc.assign("n1", "owner").await;
+        gc.assign("n1", "twin").await;
+        for (pod, ip) in [
+            ("owner", ip.as_str()),
+            ("twin", &ip),
+            ("unknown", "10.0.0.255"),
+            ("of-the-host", "192.0.2.1"),
+        ] {
+            gc.run(pod, "n1", &[ip]).await;
+        }
+        gc.scan_after(10 * GRACE).await;
+        assert_eq!(gc.held().await, 2);
+        let strays = gc.collector.strays().into_iter().map(|(_, pod)| pod.name);
+        assert_eq!(Vec::from_iter(strays), ["twin", "unknown"]);
     })
     .await;
 }

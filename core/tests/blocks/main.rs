@@ -12,9 +12,9 @@
 //! | two addresses of one handle share what is known of the workload | intended: an allocation is one workload |
 //! | handles differ only in case | `handles_that_differ_only_in_case_are_two_workloads` |
 //! | two nodes ask for the same address at once | `of_two_nodes_that_ask_for_the_same_address_one_gets_it` |
-//! | a workload comes back under another handle and names the address of the old one | `this_very_address_is_given_if_nobody_has_it`: it is refused, and the answer names who has it |
+//! | a workload comes back under another handle and names the address of the old one | `the_next_sandbox_of_a_pod_takes_over_the_address_that_it_names` |
 //! | the ledger was lost while workloads run | `what_workloads_have_is_entered_anew_into_a_ledger_that_was_lost` |
-//! | two workloads use one address, whatever the ledger says | not seen: the ledger knows what it has given, not what runs |
+//! | two workloads use one address, whatever the ledger says | `a_pod_that_shows_an_address_which_is_not_its_own_is_named_and_nothing_is_freed` |
 //! | an address of a reservation is asked for by name | `this_very_address_is_given_if_nobody_has_it` |
 //! | two nodes want one block, and the loser or the winner dies | `two_nodes_and_two_processes_of_one_want_the_only_block` |
 //! | many first requests, or two processes, of one node | `twenty_first_requests_at_once_take_one_block_and_share_writes`, `two_processes_of_one_node_take_one_block_for_it` |
@@ -23,7 +23,10 @@
 //! | a node has reached its limit of blocks | `the_limit_of_blocks_holds_for_each_family_and_is_told` |
 //! | no block is left, with and without strict affinity | `with_strict_affinity_the_error_names_it_and_the_pool`, `a_node_that_finds_no_block_borrows_one_address_and_gives_it_back` |
 //! | a node has only borrowed addresses | `a_node_that_only_borrows_fits_together_with_the_rest` |
-//! | a node of two families loses its last block of one | cannot happen: an empty block stays with its node as long as its pool is for it |
+//! | a node of two families loses its last block of one | `a_node_keeps_its_last_block_of_each_family` |
+//! | a node has reached its limit, and its blocks are full of leaks | `a_node_whose_blocks_are_full_of_leaks_assigns_again_once_they_are_collected` |
+//! | records of an older form lack the type of their affinity | cannot happen: there is one form, and an affinity has no type |
+//! | each release from a pool that is gone lists all blocks | cannot happen: a release is one swap on one record, whatever became of the pool |
 //! | a block changes from one node to another | cannot happen: a block is deleted and made anew |
 //! | names of blocks that are too long | cannot happen: they come from the range, and records have the names of nodes |
 //! | a request is for more than a block has | `a_request_for_more_than_a_block_has_takes_several_and_gives_all_back` |
@@ -53,16 +56,17 @@
 //! |---|---|
 //! | a pod shows one of its two addresses | `a_pod_that_shows_only_one_of_its_addresses_keeps_both_and_gives_both_back` |
 //! | an address was released and assigned again since it was judged | `a_handle_that_was_assigned_again_is_a_leak_for_the_whole_grace_again`, `a_pod_comes_back_while_the_address_that_it_has_left_behind_is_released` |
-//! | hundreds of nodes are deleted, and one of them cannot be cleaned | `of_many_deleted_nodes_one_that_cannot_be_cleaned_stops_no_other` |
+//! | hundreds of nodes are deleted, and one of them cannot be cleaned | `of_many_deleted_nodes_one_that_cannot_be_cleaned_stops_no_other`, `hundreds_of_deleted_nodes_are_cleaned_in_one_scan_although_one_fails` |
+//! | a node comes back before a slow collector has released its tunnel | `a_node_is_deleted_and_comes_back_while_its_addresses_are_released` |
 //! | one request for each address | `many_leaks_of_a_node_cost_as_many_requests_as_one` |
 //! | the next pod of a name waits for a node, and the node of the one before is deleted | `an_address_on_a_deleted_node_does_not_wait_for_the_next_pod_of_its_name` |
 //! | evicted pods keep their addresses | `a_pod_that_has_ended_holds_nothing` |
 //! | an address names a handle that is not there, or in another spelling | cannot happen: the handle is where the address is |
 //! | empty blocks of two addresses stay | `blocks_that_stay_empty_go_back_and_a_node_keeps_one` |
 //! | nodes lose blocks while they move from another address management | `a_node_that_is_moved_from_another_address_management_keeps_its_empty_blocks` |
-//! | what is remembered of nodes that are gone grows for ever | `nothing_is_written_or_remembered_when_nothing_leaks` |
+//! | what is remembered of nodes that are gone grows for ever | `nothing_is_written_or_remembered_when_nothing_leaks`, `nothing_is_remembered_of_thousands_of_nodes_blocks_and_pods_that_came_and_went` |
 //! | a deleted node has dead pods and tunnels only | `one_pass_cleans_a_deleted_node_of_pods_tunnels_and_blocks` |
-//! | pods that have ended, and all that is written on pods, fill the memory | not kept: see `Workload`, and what the kind `Pod` says that we read |
+//! | pods that have ended, and all that is written on pods, fill the memory | `nothing_is_remembered_of_thousands_of_nodes_blocks_and_pods_that_came_and_went`; of a pod, only the fields of the kind `Pod` are read |
 //! | the collector starts, and its view is not complete yet | `a_pod_that_the_collector_has_not_seen_yet_keeps_its_address`, `a_node_that_the_collector_has_not_seen_yet_keeps_its_addresses` |
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 

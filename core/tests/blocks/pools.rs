@@ -230,3 +230,19 @@ fn a_pool_that_no_node_could_use_is_refused_when_it_is_made() {
     }
     assert_eq!(errors("10.0.0.0/8", Some(20), "type=tunnel"), "");
 }
+
+#[tokio::test]
+async fn an_empty_block_makes_room_for_the_block_of_an_address_that_is_named() {
+    with(&[("10.0.0.0/28", 30)], async |w| {
+        w.configure(|config| config.spec.max_blocks_per_host = 1)
+            .await;
+        for ip in ["10.0.0.1", "10.0.0.9"] {
+            let mut exact = ask("a", 0, 0);
+            exact.ips.push(ip.parse().unwrap());
+            w.assign("n1", exact).await.unwrap();
+            w.release("n1", "a").await;
+        }
+        assert_eq!(w.holder("n1").await.unwrap().spec.blocks.len(), 1);
+    })
+    .await;
+}

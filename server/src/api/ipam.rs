@@ -7,7 +7,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use ipledger_core::api::{Key, Kind, NodeSpec};
 use ipledger_core::blocks::{Assign, Blocks, Place, Refused, Release, Reply, Request, Usage};
-use ipledger_core::gc::Rule;
+use ipledger_core::gc::{Rule, survivors};
 use ipledger_core::net::{AddressError, Ip, IpRange};
 use ipledger_core::store::{ListOptions, ReadAt, StoreError, StoreExt};
 use serde::de::DeserializeOwned;
@@ -25,7 +25,7 @@ use crate::ipam::{
     ReleaseRequest, Released, UsageReport, Workload,
 };
 
-/// So many nodes are named in one sentence.
+/// So many nodes or pods are named in one sentence.
 const NAMED: usize = 5;
 
 pub(super) fn router() -> Router<ApiState> {
@@ -200,8 +200,8 @@ async fn release(
                 let message = format!("node {node} is there; delete it first, or name a handle");
                 return Err(ApiError::new(Reason::Conflict, message));
             }
-            let living = (api.collector)().map(|collector| collector.living(node));
-            if let Some(living) = living.filter(|living| !living.is_empty()) {
+            let living = survivors(&*api.store, node).await?;
+            if !living.is_empty() {
                 let message = format!(
                     "{} still live, whatever became of node {node}; release each by its handle if you mean it",
                     living.join(", ")
@@ -323,18 +323,41 @@ async fn usage(State(api): State<ApiState>, caller: Caller) -> Result<Json<Usage
         pools: pools.collect(),
         blocks: lent.into_iter().chain(blocks).collect(),
         problems,
-        notes: silent(&api).into_iter().collect(),
+        notes: silent(&api)
+            .into_iter()
+            .chain(strays(&api, &caller))
+            .collect(),
     }))
+}
+
+/// The first few, and how many more there are.
+fn some_of(all: &[String]) -> String {
+    match all.split_at_checked(NAMED) {
+        Some((named, others @ [_, ..])) => {
+            format!("{} and {} others", named.join(", "), others.len())
+        }
+        _ => all.join(", "),
+    }
+}
+
+/// The pods that use an address which was not assigned to them, if there are any and this server knows.
+fn strays(api: &ApiState, caller: &Caller) -> Option<String> {
+    let all = (api.collector)().filter(|_| caller.sees_all())?.strays();
+    let shown = |(ip, pod): &(Ip, Key)| format!("{}/{} shows {ip}", pod.namespace, pod.name);
+    let all: Vec<String> = all.iter().map(shown).collect();
+    (!all.is_empty()).then(|| {
+        format!(
+            "pods show addresses that are not assigned to them: {}; unless such a pod is ending, restart it, or enter its \
+             address with `ipledger ipam assign --ip`",
+            some_of(&all)
+        )
+    })
 }
 
 /// The nodes of which nobody tells what lives there, if there are any and this server knows.
 fn silent(api: &ApiState) -> Option<String> {
     let all = (api.collector)()?.silent();
-    let named = all.iter().take(NAMED).map(String::as_str);
-    let mut named = named.collect::<Vec<_>>().join(", ");
-    if all.len() > NAMED {
-        named += &format!(" and {} others", all.len() - NAMED);
-    }
+    let named = some_of(&all);
     (!all.is_empty()).then(|| {
         format!(
             "nobody tells what lives on {named}: an address there comes back when it is released, or with its node; \

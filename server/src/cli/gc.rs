@@ -21,6 +21,8 @@ use crate::ipam::{LeakReport, LeaksReport};
 const ATTEMPTS: usize = 16;
 /// Less than the default grace, so that a file which nobody renews releases nothing.
 const OLDEST_LIST: Duration = Duration::from_secs(600);
+/// The clock of a file server may be ahead by this much.
+const AHEAD: Duration = Duration::from_secs(10);
 /// The times of files lag behind the clock by less than this.
 const FILE_TICK: Duration = Duration::from_millis(20);
 
@@ -98,6 +100,10 @@ async fn hand_over(
     };
     if let Some(age) = age.filter(|age| *age > OLDEST_LIST) {
         return Err(outdated(&format!("{} ago", seconds(age.as_secs()))));
+    }
+    // Otherwise a file that nobody renews would never be too old.
+    if written.is_some_and(|time| time > SystemTime::now() + AHEAD) {
+        return Err(outdated("before the clock was set back"));
     }
     let ips = addresses(&text);
     // With a port it is rather part of an error message.

@@ -249,7 +249,11 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
         } => import::aws::run(*args, terminal).await,
         #[cfg(feature = "kube")]
         Command::Collector(args) => {
-            controller::run(&[COLLECTOR, POOLS], args, Settings::default(), terminal).await
+            let settings = Settings {
+                in_cluster: true,
+                ..Settings::default()
+            };
+            controller::run(&[COLLECTOR, POOLS], args, settings, terminal).await
         }
         #[cfg(feature = "kube")]
         Command::Agent(args) => controller::agent(args, terminal).await,

@@ -15,7 +15,10 @@ pub const COLLECTOR: Component = Component {
 fn begin(with: &Beginning<'_>) -> Arc<dyn Working> {
     let (progress, events) = (with.progress.clone(), Arc::clone(&with.on.events));
     let collector = Collector::new(with.store(), with.clock(), progress, events);
-    let collector = Arc::new(collector);
+    let collector = Arc::new(match with.on.settings.in_cluster {
+        true => collector.in_cluster(),
+        false => collector,
+    });
     with.on.metrics.set_collector(Arc::clone(&collector));
     with.controller(collector)
 }

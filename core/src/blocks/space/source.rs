@@ -91,7 +91,9 @@ impl Space {
         // One that is empty and of no use to this request makes room for another one.
         let is_useful = |block: &&HeldBlock| {
             let usable = || self.usable(node, ask, std::slice::from_ref(*block), false);
-            !spec.is_unused(block) || usable() != RangeSet::new()
+            let is_named = ask.ips.iter().any(|ip| block.cidr.contains(*ip));
+            let is_asked = is_named || ask.counts[index(family)] > 0;
+            !spec.is_unused(block) || (is_asked && usable() != RangeSet::new())
         };
         let own = spec.own_of(family).filter(is_useful).count();
         let room = self.config.max_blocks_per_host.saturating_sub(own as u64);
@@ -160,6 +162,15 @@ impl Space {
             true => ", and strictAffinity forbids to borrow from other nodes",
             false => ", and no other node has an address to lend",
         };
+        let resting = spec
+            .cooling
+            .iter()
+            .filter(|rest| rest.ip.family() == family);
+        if let resting @ 1.. = resting.count() {
+            why += &format!(
+                "; {resting} of its addresses rest for cooldownSeconds after their release"
+            );
+        }
         why += match room {
             0 => "; raise maxBlocksPerHost in the IPAMConfig, or release addresses",
             _ => "; add a pool, or release addresses",
