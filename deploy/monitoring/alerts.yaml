@@ -65,3 +65,17 @@ groups:
         annotations:
           summary: "{{ $labels.file }} on {{ $labels.instance }} ends within two months"
           description: "Renew it with `ipledger-etcd certify`."
+      - alert: IpledgerLeaksStay
+        expr: sum by (ippool) (ipam_allocations_gc_candidates) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "Addresses of {{ $labels.ippool }} have no living workload, and are not released"
+          description: "`ipledger gc --dry-run` names them, and what keeps them."
+      - alert: IpledgerWorkloadsLeak
+        expr: sum by (ippool) (increase(ipam_allocations_gc_reclamations[1h])) > 0
+        for: 6h
+        labels: {severity: info}
+        annotations:
+          summary: "Workloads keep ending without giving back their addresses of {{ $labels.ippool }}"
+          description: "The collector releases them after the grace. Look at what stops workloads on the nodes that the metric names."

@@ -33,3 +33,13 @@ tests:
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)
         eval_time: 20m
         exp_samples: [{labels: "{}", value: 9}]
+  - interval: 1m
+    input_series:
+      - {series: 'ipam_allocations_gc_candidates{ippool="leaky"}', values: '1x480'}
+      - {series: 'ipam_allocations_gc_reclamations{ippool="leaky"}', values: '0+1x480'}
+      - {series: 'ipam_allocations_gc_candidates{ippool="well"}', values: '0x480'}
+      - {series: 'ipam_allocations_gc_reclamations{ippool="well"}', values: '7x480'}
+    promql_expr_test:
+      - expr: count by (ippool) (ALERTS{alertstate="firing", ippool!=""})
+        eval_time: 7h
+        exp_samples: [{labels: '{ippool="leaky"}', value: 2}]

@@ -258,10 +258,12 @@ def certificates_are_renewed_under_load_and_wrong_ones_are_refused():
 
 @step
 def every_panel_and_alert_finds_its_series_in_a_real_prometheus():
+    # The collector has numbers only for nodes with blocks.
+    on("h1", f"{AS_OWNER} apply -f - <<EOF\n{(ROOT / 'examples/blocks.yaml').read_text()}\nEOF\n{AS_OWNER} ipam assign web --node n1")
     panels = json.loads((ROOT / "deploy/monitoring/dashboard.json").read_text())["panels"]
     queries = [target["expr"].replace("$__rate_interval", "5m") for panel in panels for target in panel["targets"]]
     for rule in re.findall(r"expr: (.*)", (ROOT / "deploy/monitoring/alerts.yaml").read_text()):
-        selectors = re.findall(r"\b(?:ipledger_\w+|node_\w+|up\b)(?:{.*?})?", rule)
+        selectors = re.findall(r"\b(?:ipledger_\w+|ipam_\w+|node_\w+|up\b)(?:{.*?})?", rule)
         assert selectors, rule
         queries += selectors
     for query in [*queries, "sum(ipledger_ready) == 3", "absent(ALERTS)"]:
