@@ -41,7 +41,8 @@ fn servers_that_are_killed_in_a_race_for_addresses_give_none_twice() {
         "{said:?}"
     );
     assert!(!lines[1].contains(" 0 servers killed"), "{said:?}");
-    assert_eq!(lines[2..], ["the ledger says what the callers hold"]);
+    assert_eq!(lines[2], "the ledger says what the callers hold");
+    assert!(lines[3].starts_with("the file has grown to "), "{said:?}");
     assert_nothing_is_left(folder.path());
 }
 

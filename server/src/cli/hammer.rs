@@ -103,7 +103,9 @@ pub(super) async fn run(args: HammerArgs, terminal: &mut Terminal) -> Result<(),
         None => {
             let folder = Folder::new("hammer")?;
             let file = folder.path().join("hammer.db");
-            on(Location::File(file), &size, terminal).await
+            on(Location::File(file.clone()), &size, terminal).await?;
+            let bytes = file.metadata().map_or(0, |file| file.len());
+            terminal.line(&format!("the file has grown to {} MiB", bytes >> 20))
         }
         Some(Location::File(_)) => Err(CliError::Usage(
             "the ledger is a throw-away file without --store; name an etcd with it".to_owned(),
@@ -113,8 +115,10 @@ pub(super) async fn run(args: HammerArgs, terminal: &mut Terminal) -> Result<(),
             let prefix = Prefix::within(&etcd, "hammer").await?;
             let ledger = Location::Etcd(prefix.location.clone());
             let result = on(ledger, &size, terminal).await;
+            let bytes = prefix.database_size().await;
             prefix.clear().await?;
-            result
+            result?;
+            terminal.line(&format!("etcd has grown to {} MiB", bytes? >> 20))
         }
         #[cfg(not(feature = "etcd"))]
         Some(Location::Etcd(_)) => Err(crate::ledger::not_built().into()),

@@ -54,6 +54,12 @@ impl Prefix {
         })
     }
 
+    /// The bytes of the whole database, with its history and whatever else it has.
+    pub(super) async fn database_size(&self) -> Result<i64, CliError> {
+        let status = self.client.clone().status().await;
+        Ok(status.map_err(|e| failed(&e))?.db_size())
+    }
+
     /// Deletes everything that was written.
     pub(super) async fn clear(&self) -> Result<(), CliError> {
         let root = format!("/{}/", self.options.prefix.trim_matches('/'));
