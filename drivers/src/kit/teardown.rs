@@ -11,6 +11,7 @@ use ipledger_core::runtime::{Next, Pass};
 use ipledger_core::store::Part;
 
 use super::{Driver, Writer, ending, written};
+use crate::association::condition::INTRUDER;
 
 /// Address annotation: how long the IP rests after its release, such as `1h`. Copied from the
 /// class when the address is created, so that a later edit or deletion of the class changes
@@ -78,15 +79,8 @@ impl Driver {
         if !self.is_leaving(address) {
             return Teardown::Nothing;
         }
-        let status = address.status.as_ref();
-        if let Some(workload) = status.and_then(|status| status.associated_to.as_ref()) {
-            // It has the IP until its driver says otherwise; the address says so meanwhile.
-            let message = format!(
-                "its claim is gone, and {} {}/{} still has the address; the IP is free when \
-                 status.associatedTo is cleared",
-                workload.kind, workload.namespace, workload.name
-            );
-            let next = telling(address, IN_USE, Verdict::yes("Associated", message), now);
+        if let Some(verdict) = still_used(address) {
+            let next = telling(address, IN_USE, verdict, now);
             return match next == *address {
                 true => Teardown::Nothing,
                 false => Teardown::WriteStatus(Box::new(next), None),
@@ -118,6 +112,22 @@ impl Driver {
             Some(until) => Teardown::Wait(until.since(now)),
         }
     }
+}
+
+/// Who still has the IP of a deleted address: its workload, or a Service that took it without a claim. The IP stays taken
+/// until the association driver says otherwise.
+pub fn still_used(address: &IPAddress) -> Option<Verdict> {
+    let status = address.status.as_ref()?;
+    if let Some(workload) = &status.associated_to {
+        let message = format!(
+            "its claim is gone, and {} {}/{} still has the address; the IP is free when \
+             status.associatedTo is cleared",
+            workload.kind, workload.namespace, workload.name
+        );
+        return Some(Verdict::yes("Associated", message));
+    }
+    let intruder = find_condition(&status.conditions, INTRUDER)?;
+    Some(Verdict::yes(INTRUDER, intruder.message.clone()))
 }
 
 /// The address with the one of our conditions that is true of it now.
@@ -313,6 +323,19 @@ mod tests {
             panic!("the condition should be written");
         };
         assert!(find_condition(address.conditions(), IN_USE).is_none());
+    }
+
+    #[test]
+    fn an_address_on_which_an_intruder_takes_traffic_goes_to_no_other_claim() {
+        let intruder = Verdict::yes("UsedElsewhere", "Service a/past takes traffic on it");
+        let address = telling(&marked(&[FINALIZER]), INTRUDER, intruder, at(0));
+        let Teardown::WriteStatus(mut address, None) = DRIVER.teardown(&address, at(1000)) else {
+            panic!("the condition should be written");
+        };
+        assert!(address.is_seen_in_use());
+        assert_eq!(DRIVER.teardown(&address, at(2000)), Teardown::Nothing);
+        remove_condition(&mut address.status.as_mut().unwrap().conditions, INTRUDER);
+        assert_eq!(DRIVER.teardown(&address, at(3000)), Teardown::LetGo);
     }
 
     #[test]

@@ -23,7 +23,10 @@ impl Idle {
     pub fn of(address: &IPAddress) -> Option<Idle> {
         if address.metadata.is_deleting() {
             let rests = address.metadata.annotation(REUSABLE_AT).is_some();
-            return match (DRIVER.is_leaving(address), address.is_associated()) {
+            return match (
+                DRIVER.is_leaving(address),
+                crate::kit::still_used(address).is_some(),
+            ) {
                 (true, true) => Some(Idle::InUse),
                 (true, false) if rests => Some(Idle::Cooling),
                 _ => None,

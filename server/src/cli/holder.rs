@@ -112,6 +112,9 @@ pub(super) fn standing(address: &IPAddress, holder: &Holder, now: Timestamp) -> 
         Holder::Parked(parked) if parked.phase() == Some(ClaimPhase::Lost) => {
             format!("is parked for {claim}, which has lost another address")
         }
+        Holder::Parked(parked) if parked.phase() == Some(ClaimPhase::Pending) => {
+            format!("is parked for {claim}, which was edited to ask for another address")
+        }
         Holder::Parked(_) => format!("is parked for {claim}, which has another address"),
         Holder::Gone => format!("was released by {claim}, which is gone{since}"),
     };

@@ -9,6 +9,7 @@ use ipledger_core::api::{
 };
 use ipledger_core::net::Ip;
 use ipledger_core::store::Preconditions;
+use ipledger_drivers::kit::still_used;
 use ipledger_drivers::range::{self, Rest};
 use tokio::time::{Instant, sleep};
 
@@ -280,12 +281,12 @@ fn plan(
         }
         _ if address.metadata.is_deleting() => {
             return match Rest::of(&address.metadata) {
-                Some(Rest::Until(_)) if asked == Asked::Address && !address.is_associated() => {
+                _ if still_used(address).is_some() => Step::Done(standing()),
+                Some(Rest::Until(_)) if asked == Asked::Address => {
                     next.metadata.annotations.remove(range::REUSE_AFTER);
                     Step::Write(Box::new(next), "is free, and rests no longer".to_owned())
                 }
                 Some(Rest::Until(_)) => Step::Done(standing()),
-                _ if address.is_associated() => Step::Done(standing()),
                 _ => Step::Wait,
             };
         }
@@ -370,10 +371,11 @@ fn foreign_finalizers(metadata: &ObjectMeta) -> Vec<&str> {
 
 /// Whether an address must not become free, because its class does not hand it out: such as a router that was
 /// recorded, or what the range driver once made from ranges that were changed. What somebody has made by
-/// hand for claims is theirs whatever the ranges are. A class that is deleted hands nothing out.
+/// hand for any claim is theirs whatever the ranges are. A class that is deleted hands nothing out.
 fn is_not_on_offer(address: &IPAddress, holder: &Holder, class: Option<&IPAddressClass>) -> bool {
-    let for_claims =
-        address.spec.source.is_none() && matches!(holder, Holder::Gone | Holder::Parked(_));
+    let for_claims = address.spec.source.is_none()
+        && !address.is_reserved()
+        && matches!(holder, Holder::Gone | Holder::Parked(_));
     let hands_out = |ip| class.is_some_and(|class| ranges::hands_out(class, ip));
     !for_claims && !address.ip().is_none_or(hands_out)
 }

@@ -229,7 +229,7 @@ fn taken(
             // Released first, it would be on offer to everybody.
             (Purpose::Claim(claim), Holder::Claim(old)) if !address.metadata.is_deleting() => {
                 Some(format!(
-                    "to move it, run `ipledger claim {} --address {}`, then `ipledger release {}`",
+                    "to move it, run `ipledger claim {} --address {}`, then `ipledger release {}`, unless its class no longer hands it out",
                     word(claim),
                     address.spec.address,
                     word(&old.key())

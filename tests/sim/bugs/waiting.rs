@@ -82,8 +82,8 @@ pub const BUGS: &[Bug] = &[
         places: &[place(
             "drivers/src/kit/teardown.rs",
             "",
-            "status.and_then(|status| status.associated_to.as_ref())",
-            "status.and_then(|_| None)",
+            "&status.associated_to",
+            "&None::<ipledger_core::api::WorkloadRef>",
         )],
     },
     Bug {

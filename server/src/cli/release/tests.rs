@@ -179,6 +179,7 @@ fn what_its_class_does_not_hand_out_is_no_record_any_more_instead_of_on_offer() 
         (router, Holder::Outside),
         (address(named(""), "Pending"), Holder::Awaited(None)),
         (from_range, Holder::Gone),
+        (reserved(address(named("u-0"), "Released")), Holder::Gone),
     ] {
         let step = plan(&address, &holder, Asked::Address, Some(&elsewhere), now());
         let text = "is given to nobody: class c does not hand it out";
