@@ -1,8 +1,9 @@
 //! Reservations that were there before the ledger.
 
-use ipledger_core::api::Kind::IPAddress;
+use ipledger_core::api::Kind::{IPAddress, IPAddressClaim};
+use ipledger_tests::moto::Fault;
 
-use crate::site::{QUICK, Site, account, credentials, let_sweeps_pass, name_of};
+use crate::site::{QUICK, Site, account, credentials, let_sweeps_pass, name_of, text};
 use crate::sweep::orphan;
 
 #[test]
@@ -77,6 +78,14 @@ fn an_import_has_a_dry_run_and_what_it_adopts_is_never_released() {
     site.delete(IPAddress, &lost);
     let _driver = site.drive_aws(&aws, QUICK);
     site.until_gone(&lost);
+    // An import is retained, whatever its class says.
+    let (address, id) = site.obtain("web", "drop");
+    assert_eq!(id, free);
+    site.delete(IPAddressClaim, "web");
+    site.until_phase(IPAddress, &address, "Released");
+    let_sweeps_pass(&aws);
+    assert_eq!(site.phase(IPAddress, &address), "Released");
+    assert_eq!(aws.field(&free, "key"), "ipledger/adopted-by");
     for ip in [free_ip, used_ip] {
         site.until_reason(IPAddress, &name_of(&ip), "Adopted");
         site.delete(IPAddress, &name_of(&ip));
@@ -85,6 +94,29 @@ fn an_import_has_a_dry_run_and_what_it_adopts_is_never_released() {
     let_sweeps_pass(&aws);
     assert_eq!(aws.field(&used, "networkInterfaceId"), interface);
     assert_eq!(aws.ids(), [free, used, tagged]);
+}
+
+#[test]
+fn an_adopted_address_whose_tags_cannot_be_written_says_so_and_serves() {
+    let (aws, site) = (account(), Site::for_aws());
+    aws.plan(|call| {
+        (call.action == "CreateTags").then_some(Fault::Refuse(403, "UnauthorizedOperation"))
+    });
+    let _driver = site.drive_aws(&aws, QUICK);
+    let (id, ip) = aws.allocate();
+    let address = site.adopt(&id, &ip, "keep");
+    let said = site.until_reason(IPAddress, &address, "ProviderDenied");
+    assert!(
+        said["type"] == "Reserved" && text(&said["message"]).contains("ec2:CreateTags"),
+        "{said}"
+    );
+    assert_eq!(site.obtain("web", "keep").1, id);
+    site.workload("vm", "web", &aws.interface("one/default"));
+    site.until_reason(IPAddress, &address, "Attached");
+    site.until_reason(IPAddress, &address, "OnInterface");
+    aws.plan(|_| None);
+    site.until_reason(IPAddress, &address, "Adopted");
+    assert_eq!(aws.field(&id, "key"), "ipledger/adopted-by");
 }
 
 #[test]

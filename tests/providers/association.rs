@@ -54,6 +54,13 @@ fn allocated_and_adopted_addresses_move_between_workloads_and_only_the_allocated
         until_on(&aws, &id, &a);
         site.delete(IPAddressClaim, &claim);
         site.until_reason(IPAddress, &address, "Associated");
+        until("nobody writes the address any more", || {
+            let version = || site.get(IPAddress, &address)["metadata"]["resourceVersion"].clone();
+            let before = version();
+            // Longer than the driver's interval.
+            std::thread::sleep(Duration::from_millis(1500));
+            version() == before
+        });
         assert_eq!(aws.field(&id, "networkInterfaceId"), a);
         site.delete(Service, "b");
         site.until_gone(&address);
@@ -99,6 +106,37 @@ fn a_tenant_gets_no_interface_of_others_and_displaces_no_address() {
     ));
     site.until_gone(&address);
     assert!(aws.ids().is_empty());
+}
+
+#[test]
+fn naming_the_interface_of_an_attachment_by_hand_gives_no_right_to_end_it_unless_it_is_the_tenants()
+{
+    let (aws, site) = (account(), Site::for_aws());
+    let _driver = site.drive_aws(&aws, QUICK);
+    for (name, tenant, reason) in [
+        ("theirs", "nobody", "ProviderRefused"),
+        ("own", "one/default", "Attached"),
+    ] {
+        let ((address, id), interface) = (site.obtain(name, "keep"), aws.interface(tenant));
+        aws.act(&format!(
+            "AssociateAddress&AllocationId={id}&NetworkInterfaceId={interface}"
+        ));
+        site.until_reason(IPAddress, &address, "OnInterface");
+        site.workload(name, name, &interface);
+        let attached = || {
+            let all = site.get(IPAddress, &address)["status"]["conditions"].clone();
+            let mut all = all.as_array().unwrap().iter();
+            all.find(|one| one["type"] == "Attached")
+                .map(|one| text(&one["reason"]))
+        };
+        until("the driver has decided", || attached().is_some());
+        assert_eq!(attached().unwrap(), reason);
+        site.delete(Service, name);
+        until("the driver has seen the Service go", || {
+            attached().is_none()
+        });
+        until_on(&aws, &id, if name == "own" { "" } else { &interface });
+    }
 }
 
 #[test]

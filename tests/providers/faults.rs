@@ -2,13 +2,16 @@
 
 use std::time::{Duration, Instant};
 
-use ipledger_core::api::Kind::{self, IPAddress, IPAddressClaim, IPAddressClass};
+use ipledger_core::api::Kind::{self, IPAddress, IPAddressClaim, IPAddressClass, Service};
+use ipledger_drivers::provider::INTERFACE;
 use ipledger_tests::moto::{Account, Call, Fault};
 use serde_json::json;
 
 use crate::site::{QUICK, Site, account, let_sweeps_pass, text, until};
 
 const MINUTE: Duration = Duration::from_secs(60);
+/// Where an attempt takes two calls, this interval keeps a test to one real minute.
+const HALF: (&str, Duration) = ("--check-interval 30s", Duration::from_secs(30));
 const LAG: Duration = Duration::from_secs(30);
 
 fn refuse(aws: &Account, with: &'static str, status: u16, code: &'static str) {
@@ -26,18 +29,39 @@ fn gaps(calls: &[Call]) -> Vec<Duration> {
         .collect()
 }
 
-/// Waits for the second of these calls while somebody edits the object all the time.
-fn assert_a_minute_apart(aws: &Account, with: &str, site: &Site, kind: Kind, name: &str) {
+/// Every call but the surveys, which are made for the whole account whatever happens.
+fn but_surveys(aws: &Account) -> Vec<Call> {
+    let mut all = aws.calls("");
+    all.retain(|call| call.action != "DescribeAddresses" || call.form.contains("Filter"));
+    all
+}
+
+/// An edit that changes nothing of importance.
+fn touch(site: &Site, kind: Kind, name: &str) {
+    site.annotate(
+        kind,
+        name,
+        &json!({"edited": format!("{:?}", Instant::now())}),
+    );
+}
+
+/// Waits for the second `refused` call while somebody edits all the time. The second attempt must have waited an interval for
+/// each call of the first.
+fn assert_one_call_in(
+    interval: Duration,
+    calls: impl Fn() -> Vec<Call>,
+    refused: &str,
+    edit: impl Fn(),
+) {
+    let is_refused = |call: &Call| call.form.contains(refused);
     until("it is tried again", || {
-        site.annotate(
-            kind,
-            name,
-            &json!({"edited": format!("{:?}", Instant::now())}),
-        );
-        aws.calls(with).len() >= 2
+        edit();
+        calls().into_iter().filter(is_refused).count() >= 2
     });
-    let gaps = gaps(&aws.calls(with));
-    assert!(gaps.iter().all(|gap| *gap >= MINUTE), "{gaps:?}");
+    let calls = calls();
+    let first = calls.iter().position(is_refused).unwrap() + 1;
+    let least = interval * u32::try_from(first).unwrap();
+    assert!(calls[first].at - calls[0].at >= least, "{calls:?}");
 }
 
 #[test]
@@ -64,16 +88,24 @@ fn a_throttled_call_is_repeated_ever_more_slowly_until_it_passes() {
 }
 
 #[test]
-fn at_its_quota_a_class_asks_once_a_minute_for_all_its_claims_and_holds_up_no_other() {
+fn at_its_quota_a_class_makes_one_call_an_interval_for_all_its_claims_and_holds_up_no_other() {
     let (aws, site) = (account(), Site::for_aws());
     refuse(&aws, "Value=keep", 400, "AddressLimitExceeded");
-    let _driver = site.drive_aws(&aws, "");
+    let _driver = site.drive_aws(&aws, HALF.0);
     for claim in ["a", "b", "c"] {
         site.claim(claim, "keep");
         site.until_reason(IPAddressClaim, claim, "ProviderQuotaExceeded");
     }
     let (address, _) = site.obtain("other", "drop");
-    assert_a_minute_apart(&aws, "Value=keep", &site, IPAddressClaim, "a");
+    let other = text(&site.get(IPAddressClaim, "other")["metadata"]["uid"]);
+    let calls = || {
+        let mut all = but_surveys(&aws);
+        all.retain(|call| !call.form.contains(&other));
+        all
+    };
+    assert_one_call_in(HALF.1, calls, "Value=keep", || {
+        touch(&site, IPAddressClaim, "a")
+    });
     // A release makes room, and nobody waits for the minute then.
     aws.plan(|_| None);
     site.give_up("other", &address);
@@ -96,7 +128,12 @@ fn a_driver_that_is_denied_everything_says_so_asks_once_a_minute_and_calls_nothi
         said.contains("ec2:DescribeAddresses") && !said.contains("arn:"),
         "{said}"
     );
-    assert_a_minute_apart(&aws, "claim-uid", &site, IPAddressClaim, "web");
+    assert_one_call_in(
+        MINUTE,
+        || aws.calls("claim-uid"),
+        "",
+        || touch(&site, IPAddressClaim, "web"),
+    );
     let mut surveys = aws.calls("");
     surveys.retain(|call| !call.form.contains("claim-uid"));
     assert!(
@@ -107,17 +144,21 @@ fn a_driver_that_is_denied_everything_says_so_asks_once_a_minute_and_calls_nothi
 }
 
 #[test]
-fn a_denied_release_keeps_the_address_is_counted_and_is_not_repeated_within_a_minute() {
+fn a_denied_release_keeps_the_address_is_counted_and_costs_one_call_an_interval() {
     let (aws, site) = (account(), Site::for_aws());
     refuse(&aws, "ReleaseAddress", 403, "UnauthorizedOperation");
-    let driver = site.drive_aws(&aws, "");
+    let driver = site.drive_aws(&aws, HALF.0);
     let (address, id) = site.obtain("web", "drop");
+    let before = but_surveys(&aws).len();
     site.delete(IPAddressClaim, "web");
     assert_eq!(
         site.until_reason(IPAddress, &address, "ProviderDenied")["type"],
         "ReleaseFailed"
     );
-    assert_a_minute_apart(&aws, "ReleaseAddress", &site, IPAddress, &address);
+    let calls = || but_surveys(&aws).split_off(before);
+    assert_one_call_in(HALF.1, calls, "ReleaseAddress", || {
+        touch(&site, IPAddress, &address)
+    });
     driver.until_metric("release_failures_total 2");
     driver.until_metric("unreleased{class=\"drop\"} 1");
     assert_eq!(aws.ids(), [id]);
@@ -126,6 +167,29 @@ fn a_denied_release_keeps_the_address_is_counted_and_is_not_repeated_within_a_mi
     let _driver = site.drive_aws(&aws, "");
     site.until_gone(&address);
     assert!(aws.ids().is_empty());
+}
+
+#[test]
+fn a_refused_attachment_costs_one_call_an_interval_whichever_interfaces_the_tenant_names() {
+    let (aws, site) = (account(), Site::for_aws());
+    refuse(&aws, "=AssociateAddress", 403, "UnauthorizedOperation");
+    let interval = Duration::from_secs(5);
+    let _driver = site.drive_aws(&aws, "--check-interval 5s");
+    site.obtain("web", "keep");
+    let name = |interface: &str| site.annotate(Service, "vm", &json!({INTERFACE: interface}));
+    let (before, start) = (but_surveys(&aws).len(), Instant::now());
+    let calls = || but_surveys(&aws).split_off(before);
+    site.workload("vm", "web", "eni-0");
+    assert_one_call_in(interval, calls, "DescribeNetworkInterfaces", || {
+        name(&format!("eni-{}", start.elapsed().as_millis()));
+    });
+    let own = aws.interface("one/default");
+    assert_one_call_in(
+        interval,
+        || aws.calls(&own),
+        "=AssociateAddress",
+        || name(&own),
+    );
 }
 
 #[test]

@@ -108,7 +108,12 @@ impl Arena {
         // In some rounds the provider is slower than the driver was told, which forces a second allocation.
         let is_slow = n % 4 == 1;
         aws.lag(Duration::from_millis(if is_slow { 3_600_000 } else { 200 }));
-        site.claim(&name, "drop");
+        // In others the claim goes while its allocation is in doubt.
+        let is_brief = n % 4 == 3;
+        // On a busy machine one replica is late by more than the delay, after which the other lets such a claim go. Only a
+        // class that keeps nothing is swept without the claim.
+        let retains = n % 8 < 4 && !(is_brief && self.replicas > 1);
+        site.claim(&name, if retains { "keep" } else { "drop" });
         let is_bound = || site.phase(IPAddressClaim, &name) == "Bound";
         let is_recorded = || site.all(IPAddress).len() > kept.len();
         self.until("it is allocated", || {
@@ -118,8 +123,7 @@ impl Arena {
             aws.lag(Duration::ZERO);
             aws.ids().iter().for_each(|id| aws.hide(id, Duration::ZERO));
         }
-        // In others the claim goes while its allocation is in doubt.
-        if n % 4 != 3 {
+        if !is_brief {
             self.until("it is bound", is_bound);
             let (_, id) = site.bound(&name);
             self.until("the sweep has left one", || {
@@ -133,6 +137,13 @@ impl Arena {
         }
         site.delete(IPAddressClaim, &name);
         self.until("nothing is left of it", || {
+            let retained = site.all(IPAddress).into_iter().filter(|address| {
+                address["spec"]["className"] == "keep"
+                    && address["status"]["phase"] == "Released"
+                    && address["metadata"]["deletionTimestamp"].is_null()
+            });
+            retained
+                .for_each(|address| site.delete(IPAddress, &text(&address["metadata"]["name"])));
             site.get(IPAddressClaim, &name).is_null() && !is_recorded() && aws.ids() == kept
         });
     }

@@ -53,6 +53,24 @@ fn the_sweep_releases_an_orphan_after_the_grace_and_nothing_that_is_untagged_or_
 }
 
 #[test]
+fn a_reservation_whose_ip_the_ledger_has_from_elsewhere_is_kept_named_and_counted() {
+    let (aws, site) = (account(), Site::for_aws());
+    let id = orphan(&aws, &site);
+    let ip = aws.field(&id, "publicIp");
+    site.adopt("eipalloc-0", &ip, "drop");
+    let driver = site.drive_aws(&aws, QUICK);
+    let_sweeps_pass(&aws);
+    let said = driver.said();
+    assert!(
+        said.lines()
+            .any(|line| line.contains(&id) && line.contains(&ip)),
+        "{said}"
+    );
+    driver.until_metric("unrecorded 1");
+    assert_eq!(aws.ids(), [id]);
+}
+
+#[test]
 fn an_orphan_that_is_detached_gets_the_whole_grace() {
     let (aws, site) = (account(), Site::for_aws());
     let (id, interface) = (orphan(&aws, &site), aws.interface("nobody"));
@@ -187,10 +205,40 @@ fn under_retain_an_orphan_is_swept_only_if_the_driver_has_seen_its_claim() {
     drop(driver);
     site.delete(IPAddressClaim, "web");
     site.delete(IPAddressClass, "keep");
-    aws.hide(&aws.ids()[1], Duration::ZERO);
     let _driver = site.drive_aws(&aws, QUICK);
+    // The provider is slower than the driver was told.
+    until("the claim is gone", || {
+        site.get(IPAddressClaim, "web").is_null()
+    });
+    aws.hide(&aws.ids()[1], Duration::ZERO);
     let_sweeps_pass(&aws);
     assert_eq!(aws.ids(), [forgotten]);
+}
+
+#[test]
+fn a_claim_that_is_deleted_after_a_lost_answer_stays_until_its_reservation_is_released() {
+    let (aws, site) = (account(), Site::for_aws());
+    aws.lag(Duration::from_secs(3600));
+    aws.plan(|call| (call.action == "AllocateAddress").then(|| Fault::Lose(Box::new(|| ()))));
+    let driver = site.drive_aws(&aws, "--provider-delay 1h");
+    site.claim("web", "keep");
+    site.until_reason(IPAddressClaim, "web", "ProviderUnavailable");
+    drop(driver);
+    site.delete(IPAddressClaim, "web");
+    aws.hide(&aws.ids()[0], Duration::ZERO);
+    aws.plan(|call| {
+        (call.action == "ReleaseAddress").then_some(Fault::Refuse(403, "UnauthorizedOperation"))
+    });
+    // No sweep helps, as if the driver never lived for a whole grace.
+    let _driver = site.drive_aws(&aws, &format!("{QUICK} --sweep-grace 1h"));
+    let is_gone = || site.get(IPAddressClaim, "web").is_null();
+    until("the release is repeated", || {
+        assert!(!is_gone());
+        aws.calls("ReleaseAddress").len() >= 2
+    });
+    aws.plan(|_| None);
+    until("the claim is gone", is_gone);
+    assert!(aws.ids().is_empty());
 }
 
 #[test]

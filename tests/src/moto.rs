@@ -264,6 +264,9 @@ impl Account {
             state
                 .hidden
                 .insert(texts(&xml, "allocationId").concat(), until);
+        }
+        // An interface names its allocation too, and is not hidden with it.
+        if call.action != "DescribeAddresses" {
             return (status, xml);
         }
         (

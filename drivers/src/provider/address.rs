@@ -102,29 +102,50 @@ impl Turn<'_> {
             return Ok(None);
         };
         let mut standing = judge(address, &sighting, &on.options);
+        let mut untagged = None;
         if let Standing::Sound(found) = &mut standing
             && !is_allocated(address, cluster)
         {
+            // The address serves without the tags. Each survey brings another pass, which tries again.
             let scope = Scope::Adoption(id.to_owned());
-            if found.owner.take().is_some() {
-                self.call(&scope, on.provider.disown(id)).await?;
-            }
-            if found.adopter.replace(cluster.clone()).is_none() {
-                self.call(&scope, on.provider.set_adopter(id, Some(cluster)))
-                    .await?;
+            if self.tag_as_adopted(found, &scope).await.is_err() {
+                untagged = self.complaint(&scope).map(|(reason, message)| {
+                    Verdict::yes(
+                        reason,
+                        format!("it is adopted, but its tags do not say so: {message}"),
+                    )
+                });
             }
             on.view()
                 .sightings
                 .insert(id.to_owned(), Sighting::There(found.clone()));
         }
         self.report(address, |next| {
-            publish(next, &standing, cluster, on.clock.now())
+            publish(next, &standing, cluster, on.clock.now());
+            if untagged.is_some() {
+                say(next, condition::RESERVED, untagged, on.clock.now());
+            }
         })
         .await?;
         Ok(match standing {
             Standing::Sound(found) => Some(found),
             _ => None,
         })
+    }
+
+    /// Changes the tags at the provider, and in `found` as far as that has succeeded.
+    async fn tag_as_adopted(&mut self, found: &mut Reservation, scope: &Scope) -> Result<(), Stop> {
+        let (provider, cluster) = (&self.on.provider, &self.on.options.cluster);
+        if found.owner.is_some() {
+            self.call(scope, provider.disown(&found.id)).await?;
+            found.owner = None;
+        }
+        if found.adopter.is_none() {
+            self.call(scope, provider.set_adopter(&found.id, Some(cluster)))
+                .await?;
+            found.adopter = Some(cluster.clone());
+        }
+        Ok(())
     }
 
     /// What the provider last said of a reservation. All that it was not asked about yet are looked up together.
@@ -187,8 +208,11 @@ impl Turn<'_> {
     ) -> Result<bool, Stop> {
         let before = address.status.clone();
         edit(address);
-        let sighting = id_of(address).and_then(|id| self.on.view().sightings.get(id).cloned());
-        publish_use(address, sighting, self.on.clock.now());
+        // The teardown says which workload holds a deleted address up. Two writers would undo each other for ever.
+        if !(self.on.driver.is_leaving(address) && crate::kit::still_used(address).is_some()) {
+            let sighting = id_of(address).and_then(|id| self.on.view().sightings.get(id).cloned());
+            publish_use(address, sighting, self.on.clock.now());
+        }
         let is_changed = address.status != before;
         if is_changed {
             self.write(address, Part::Status).await?;

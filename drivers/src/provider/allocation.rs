@@ -114,7 +114,10 @@ impl Turn<'_> {
         let (intent, want) = (Intent::of(on.driver, &claim), on.wanted(&claim));
         let is_recorded = matches!(intent, Some(Intent::Recording(ip)) if on.has_object(ip));
         if is_recorded || (intent.is_some() && want.is_none()) {
-            // Whatever was allocated and is not recorded is left to the sweep.
+            // Where the provider cannot tell what is in use, nothing unrecorded is ever released.
+            if let Some(intent) = intent.filter(|_| !is_recorded && on.provider.attaches()) {
+                self.abandon(&claim, intent).await?;
+            }
             self.note(&claim, intent, None).await?;
             return Ok(Next::Wait);
         }
@@ -141,6 +144,49 @@ impl Turn<'_> {
         Ok(Next::Wait)
     }
 
+    /// Releases what was allocated for a claim that has no use for it any more. The note has to stay until then: once the
+    /// claim is gone, a driver that starts anew cannot tell such a reservation from one that a restore has lost.
+    async fn abandon(&mut self, claim: &IPAddressClaim, intent: Intent) -> Result<(), Stop> {
+        let (on, uid) = (self.on, claim.uid());
+        if !self.has_waited(claim, intent)? {
+            return Err(self.doubt(claim, intent));
+        }
+        let (cluster, scope) = (on.options.cluster.as_str(), Scope::Release(uid.to_owned()));
+        self.may_call(&scope)?;
+        let found = on.provider.find(cluster, Some(uid)).await;
+        for one in found.map_err(|error| self.rest(&scope, error))? {
+            let owner = one.owner.as_ref();
+            if owner.is_some_and(|owner| owner.cluster == cluster && owner.claim_uid == uid)
+                && !self.memory.released.contains_key(&one.id)
+                && on.reason_to_keep(&one, Some(intent)).await?.is_none()
+            {
+                self.release_orphan(&scope, &one.id).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Begins to wait for the provider to show what came of a note.
+    fn doubt(&mut self, claim: &IPAddressClaim, intent: Intent) -> Stop {
+        let delay = self.on.options.delay;
+        tracing::info!(claim = %claim.key(), ?delay, "an allocation is in doubt: waiting for the provider to show it");
+        let until = self.now().saturating_add(delay);
+        self.memory
+            .doubts
+            .insert(claim.key(), Doubt { intent, until });
+        Stop::Rest(delay)
+    }
+
+    /// Whether that wait is over, or has not begun. While it lasts, the pass ends.
+    fn has_waited(&self, claim: &IPAddressClaim, intent: Intent) -> Result<bool, Stop> {
+        let doubt = self.memory.doubts.get(&claim.key());
+        let doubt = doubt.filter(|doubt| doubt.intent == intent);
+        match doubt.map(|doubt| doubt.until.saturating_sub(self.now())) {
+            Some(left) if !left.is_zero() => Err(Stop::Rest(left)),
+            left => Ok(left.is_some()),
+        }
+    }
+
     async fn explain(
         &mut self,
         claim: &IPAddressClaim,
@@ -163,27 +209,12 @@ impl Turn<'_> {
         intent: Option<Intent>,
         need: &Need,
     ) -> Result<(), Stop> {
-        let doubt = self.memory.doubts.get(&claim.key());
-        let doubt = doubt.filter(|doubt| Some(doubt.intent) == intent);
-        let left = doubt.map(|doubt| doubt.until.saturating_sub(self.now()));
-        if let Some(left) = left.filter(|left| !left.is_zero()) {
-            return Err(Stop::Rest(left));
-        }
+        let has_waited = intent.map_or(Ok(false), |intent| self.has_waited(claim, intent))?;
         match (self.look_up(claim, intent, need).await?, intent) {
             (Some((ip, found)), _) => self.record(claim, intent, need, ip, found).await,
             (None, None) => self.allocate(claim, need).await,
-            (None, Some(_)) if left.is_some() => {
-                Ok(self.note(claim, intent, None).await.map(drop)?)
-            }
-            (None, Some(intent)) => {
-                let delay = self.on.options.delay;
-                tracing::info!(claim = %claim.key(), ?delay, "an allocation is in doubt: waiting for the provider to show it");
-                let until = self.now().saturating_add(delay);
-                self.memory
-                    .doubts
-                    .insert(claim.key(), Doubt { intent, until });
-                Err(Stop::Rest(delay))
-            }
+            (None, Some(_)) if has_waited => Ok(self.note(claim, intent, None).await.map(drop)?),
+            (None, Some(intent)) => Err(self.doubt(claim, intent)),
         }
     }
 
@@ -199,7 +230,7 @@ impl Turn<'_> {
         let found = found.map_err(|error| {
             // The next pass tells the claim.
             self.wake.push(claim.key());
-            self.rest(&need.scope, error)
+            self.rest_after(1, &need.scope, error)
         })?;
         let fits = |(ip, one): &(Ip, Reservation)| {
             one.owner.as_ref() == Some(&owner)
@@ -234,6 +265,11 @@ impl Turn<'_> {
                 }
                 // It stays reserved as long as the object is there, or an IPAM would offer it again.
                 Some(_) => {
+                    tracing::warn!(
+                        id = made.id,
+                        address = made.address,
+                        "a reservation is kept unrecorded: the ledger has its IP already"
+                    );
                     // The provider works, so the pause does not grow.
                     self.memory.pace.succeeded(&need.scope);
                     Failure::Unavailable
@@ -246,7 +282,8 @@ impl Turn<'_> {
                         "the provider handed out an unusable address"
                     );
                     // If this fails, the sweep tries again.
-                    let _ = self.release_orphan(&made.id).await;
+                    let scope = Scope::Release(made.id.clone());
+                    let _ = self.release_orphan(&scope, &made.id).await;
                     Failure::Refused.because(format!(
                         "the provider hands out addresses that no {} host can have; check the parameters of the class",
                         need.family

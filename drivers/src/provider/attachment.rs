@@ -146,22 +146,17 @@ impl Turn<'_> {
         let Some((service, interface)) = self.on.target(address) else {
             return self.tell(address, None).await;
         };
-        if address
-            .metadata
-            .annotation(INTERFACE)
-            .is_some_and(|noted| noted != interface)
-        {
+        let noted = address.metadata.annotation(INTERFACE);
+        if noted.is_some_and(|noted| noted != interface) {
             // The Service has changed during this pass. The next one detaches first.
             return Ok(());
         }
-        let scope = Scope::Attach(found.id.clone(), interface.clone());
-        let outcome = if found
-            .attachment
-            .as_ref()
-            .is_some_and(|one| one.interface == interface)
-        {
+        let scope = Scope::Attach(found.id.clone(), service.metadata.namespace.clone());
+        let shown = found.attachment.as_ref().map(|one| one.interface.as_str());
+        // Without the note somebody else has attached it, and the tenant's right to the interface is not known.
+        let outcome = if noted.is_some() && shown == noted {
             self.memory.pace.succeeded(&scope);
-            self.note_interface(address, &interface).await.map(drop)
+            Ok(())
         } else {
             self.associate(address, found, &interface, &service, &scope)
                 .await
@@ -198,6 +193,10 @@ impl Turn<'_> {
     ) -> Result<(), Stop> {
         let (on, id) = (self.on, found.id.clone());
         self.may_call(scope)?;
+        // Before the note, which gives the right to detach.
+        let tenant = format!("{}/{}", on.options.cluster, service.metadata.namespace);
+        let checked = on.provider.check_tenant(interface, &tenant).await;
+        checked.map_err(|error| self.rest_after(1, scope, error))?;
         // The provider may not show yet what was attached a moment ago.
         on.catch_up(Kind::IPAddress).await?;
         let is_there = |one: &IPAddress| {
@@ -208,12 +207,11 @@ impl Turn<'_> {
             let message = format!(
                 "network interface {interface} has another address of this ledger; detach that first"
             );
-            return Err(self.rest(scope, Failure::InUse.because(message)));
+            return Err(self.rest_after(1, scope, Failure::InUse.because(message)));
         }
         let is_first = self.note_interface(address, interface).await?;
-        let tenant = format!("{}/{}", on.options.cluster, service.metadata.namespace);
         let outcome = self
-            .call(scope, on.provider.associate(&id, interface, &tenant))
+            .call(scope, on.provider.associate(&id, interface))
             .await;
         let error = self.memory.pace.error(scope);
         if error.is_none_or(|error| error.failure == Failure::Unknown) {

@@ -72,13 +72,13 @@ pub trait Provider: std::fmt::Debug + Send + Sync + 'static {
         false
     }
 
-    /// Attaches a reservation to an interface that `tenant` (`CLUSTER/NAMESPACE`) may use. It displaces nothing.
-    async fn associate(
-        &self,
-        _id: &str,
-        _interface: &str,
-        _tenant: &str,
-    ) -> Result<Attachment, ProviderError> {
+    /// Succeeds if `tenant` (`CLUSTER/NAMESPACE`) may use the interface.
+    async fn check_tenant(&self, _interface: &str, _tenant: &str) -> Result<(), ProviderError> {
+        Err(no_interfaces())
+    }
+
+    /// Attaches a reservation to an interface. It displaces nothing.
+    async fn associate(&self, _id: &str, _interface: &str) -> Result<Attachment, ProviderError> {
         Err(no_interfaces())
     }
 

@@ -32,7 +32,7 @@ pub struct Options {
     pub cluster: String,
     /// How long the provider may take to carry a request out and show it.
     pub delay: Duration,
-    /// Between two surveys, and between two attempts at what the provider refuses.
+    /// Between two surveys, and on average between two calls for what the provider refuses.
     pub interval: Duration,
     /// How long a reservation has to be unrecorded before the sweep releases it.
     pub grace: Duration,
@@ -167,11 +167,16 @@ impl Turn<'_> {
 
     /// Lets a scope rest after a failure.
     pub(super) fn rest(&mut self, scope: &Scope, error: ProviderError) -> Stop {
+        self.rest_after(scope.calls(), scope, error)
+    }
+
+    /// The same for an attempt that has ended early, after so many calls.
+    pub(super) fn rest_after(&mut self, calls: u32, scope: &Scope, error: ProviderError) -> Stop {
         tracing::warn!(?scope, "{error}");
         if matches!(scope, Scope::Release(_)) {
             self.on.view().release_failures += 1;
         }
-        Stop::Rest(self.memory.pace.failed(scope, error, self.now()))
+        Stop::Rest(self.memory.pace.failed(scope, calls, error, self.now()))
     }
 
     /// Does some work at the provider, unless its scope rests.

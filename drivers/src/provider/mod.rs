@@ -20,7 +20,7 @@
 //! # Assumptions
 //! * The provider shows a change within [`Options::delay`]. If it is slower, a second reservation is paid for until the sweep.
 //!   If a driver is also paused for that long just before it creates an address, both are recorded; the core parks one, and
-//!   the driver takes it back.
+//!   the driver takes it back. Under `Retain` the sweep only reports such a reservation if its claim goes and the driver restarts.
 
 mod address;
 mod allocation;

@@ -23,12 +23,23 @@ pub(super) enum Scope {
     Allocation(String, u64, Family),
     /// Taking the tags off a reservation.
     Adoption(String),
-    /// Attaching a reservation to an interface.
+    /// Attaching a reservation for a tenant, to whichever interface: the tenant can name a new one at any time.
     Attach(String, String),
     /// Detaching a reservation.
     Detach(String),
-    /// Releasing a reservation.
+    /// Releasing a reservation, or by the uid of a claim those that were allocated for it in vain.
     Release(String),
+}
+
+impl Scope {
+    /// How many calls to EC2 an attempt has made when its last one fails: a change comes after look-ups.
+    pub(super) fn calls(&self) -> u32 {
+        match self {
+            Scope::Survey | Scope::Adoption(_) => 1,
+            Scope::Allocation(..) | Scope::Detach(_) | Scope::Release(_) => 2,
+            Scope::Attach(..) => 3,
+        }
+    }
 }
 
 struct Pause {
@@ -62,17 +73,19 @@ impl Pace {
         self.pauses.get(scope).map(|pause| &pause.error)
     }
 
-    /// Returns how long the scope rests now.
+    /// Returns how long the scope rests now. After a refusal that is an interval for each of the attempt's `calls`.
     pub(super) fn failed(
         &mut self,
         scope: &Scope,
+        calls: u32,
         error: ProviderError,
         now: Duration,
     ) -> Duration {
+        let period = self.interval.saturating_mul(calls);
         let (least, most) = match scope {
-            _ if error.failure.is_transient() => (FIRST, self.interval),
-            Scope::Release(_) => (self.interval, self.longest()),
-            _ => (self.interval, self.interval),
+            _ if error.failure.is_transient() => (FIRST, period),
+            Scope::Release(_) => (period, self.longest()),
+            _ => (period, period),
         };
         let last = self.pauses.get(scope).map(|pause| pause.length);
         let length = last
@@ -123,24 +136,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_failure_that_passes_by_itself_is_retried_within_the_interval() {
+    fn only_a_failure_that_passes_by_itself_costs_more_than_one_call_an_interval() {
         let class = Scope::Allocation("uid".to_owned(), 1, Family::V4);
         let release = Scope::Release("id".to_owned());
         for (scope, failure, expected) in [
-            (&class, Failure::Throttled, [1, 2, 4, 8, 16, 32, 60]),
-            (&release, Failure::Unknown, [1, 2, 4, 8, 16, 32, 60]),
-            (&class, Failure::Quota, [60; 7]),
-            (&class, Failure::Denied, [60; 7]),
+            (&class, Failure::Throttled, [1, 2, 4, 8, 16, 32, 64, 120]),
+            (&release, Failure::Unknown, [1, 2, 4, 8, 16, 32, 64, 120]),
+            (&class, Failure::Quota, [120; 8]),
+            (&Scope::Adoption("id".to_owned()), Failure::Denied, [60; 8]),
             (
                 &release,
                 Failure::Denied,
-                [60, 120, 240, 480, 960, 960, 960],
+                [120, 240, 480, 960, 960, 960, 960, 960],
             ),
         ] {
             let (mut pace, mut now) = (Pace::new(Duration::from_secs(60)), Duration::ZERO);
             for seconds in expected {
                 assert_eq!(pace.left(scope, now), None);
-                pace.failed(scope, failure.because(""), now);
+                pace.failed(scope, scope.calls(), failure.because(""), now);
                 assert_eq!(pace.left(scope, now), Some(Duration::from_secs(seconds)));
                 assert_eq!(pace.left(&Scope::Survey, now), None);
                 now += Duration::from_secs(seconds);

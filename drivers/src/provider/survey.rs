@@ -35,19 +35,22 @@ impl ProviderDriver {
         answer.retain(|one| {
             one.cluster() == Some(&self.options.cluster) && !recorded.contains(&one.id)
         });
-        // One whose IP the ledger has from elsewhere is kept on purpose.
-        answer.retain(|one| {
-            one.ip().is_none_or(|ip| {
-                view.get::<IPAddressSpec>(&Key::address(ip.object_name()))
-                    .is_none()
-            })
-        });
         let unrecorded: BTreeSet<&String> = answer.iter().map(|one| &one.id).collect();
         view.unrecorded.retain(|id, _| unrecorded.contains(id));
         answer.retain(|one| {
-            let since = view.unrecorded.entry(one.id.clone()).or_insert(now);
-            // One that somebody moves to another interface is idle for a moment.
-            if one.attachment.is_some() {
+            let key = one.ip().map(|ip| Key::address(ip.object_name()));
+            let collides = key.is_some_and(|key| view.get::<IPAddressSpec>(&key).is_some());
+            let since = view.unrecorded.entry(one.id.clone()).or_insert_with(|| {
+                tracing::warn!(
+                    id = one.id,
+                    address = one.address,
+                    "no address records a reservation of this cluster"
+                );
+                now
+            });
+            // One that somebody moves to another interface is idle for a moment. One whose IP the ledger has from
+            // elsewhere is kept on purpose.
+            if one.attachment.is_some() || collides {
                 *since = now;
             }
             now.saturating_sub(*since) >= self.options.grace
@@ -55,10 +58,11 @@ impl ProviderDriver {
         answer
     }
 
-    /// Why an unrecorded reservation must stay, if it must.
-    async fn reason_to_keep(
+    /// Why an unrecorded reservation must stay, if it must. A note on its claim is a reason, unless it is the `abandoned` one.
+    pub(super) async fn reason_to_keep(
         &self,
         found: &Reservation,
+        abandoned: Option<Intent>,
     ) -> Result<Option<&'static str>, StoreError> {
         let owner = found.owner.clone().unwrap_or_default();
         if found.attachment.is_some() {
@@ -98,7 +102,7 @@ impl ProviderDriver {
                 .wanted(&claim)
                 .filter(|want| want.families.each().contains(&ip.family()));
             let class = wants.and_then(|want| self.view().class(&want.class));
-            if Intent::of(self.driver, &claim).is_some()
+            if Intent::of(self.driver, &claim) != abandoned
                 || class.is_some_and(|class| class.uid() == owner.class_uid)
             {
                 return Ok(Some("its claim may still take it"));
@@ -124,10 +128,11 @@ impl Turn<'_> {
         answer.retain(|one| !self.memory.released.contains_key(&one.id));
         for found in on.overdue(&ids, answer, self.now()) {
             let (id, address) = (&found.id, &found.address);
-            match on.reason_to_keep(&found).await {
+            match on.reason_to_keep(&found, None).await {
                 // A failure is logged and counted, and a later survey tries again.
                 Ok(None) => {
-                    if self.release_orphan(id).await.is_ok() {
+                    let scope = Scope::Release(id.clone());
+                    if self.release_orphan(&scope, id).await.is_ok() {
                         tracing::warn!(id, address, "the sweep has released an orphan");
                     }
                 }
@@ -143,7 +148,7 @@ impl Turn<'_> {
         Ok(Next::After(on.options.interval))
     }
 
-    pub(super) async fn release_orphan(&mut self, id: &str) -> Result<(), Stop> {
+    pub(super) async fn release_orphan(&mut self, scope: &Scope, id: &str) -> Result<(), Stop> {
         let provider = &self.on.provider;
         let release = async {
             match provider.release(id).await {
@@ -151,7 +156,7 @@ impl Turn<'_> {
                 outcome => outcome,
             }
         };
-        self.call(&Scope::Release(id.to_owned()), release).await?;
+        self.call(scope, release).await?;
         self.released(id);
         Ok(())
     }

@@ -172,22 +172,6 @@ impl Ec2 {
     async fn change(&self, action: &str, form: Form) -> Result<(), ProviderError> {
         self.0.call::<IgnoredAny>(action, form).await.map(drop)
     }
-
-    /// Otherwise a tenant could put any machine of the account on the internet.
-    async fn check_tenant(&self, interface: &str, tenant: &str) -> Result<(), ProviderError> {
-        let by_id = filter("network-interface-id", interface);
-        let found: Interfaces = self.0.call("DescribeNetworkInterfaces", by_id).await?;
-        let mut found = found.network_interface_set.item.iter();
-        if found.any(|one| {
-            one.network_interface_id == interface
-                && one.tag_set.get(TENANT).as_deref() == Some(tenant)
-        }) {
-            return Ok(());
-        }
-        Err(Failure::Refused.because(format!(
-            "there is no network interface {interface:?} with the tag {TENANT}={tenant}; check its id, or ask an administrator to tag it"
-        )))
-    }
 }
 
 #[async_trait]
@@ -299,15 +283,23 @@ impl Provider for Ec2 {
         true
     }
 
-    async fn associate(
-        &self,
-        id: &str,
-        interface: &str,
-        tenant: &str,
-    ) -> Result<Attachment, ProviderError> {
-        self.check_tenant(interface, tenant)
-            .await
-            .map_err(nothing_done)?;
+    /// Otherwise a tenant could put any machine of the account on the internet.
+    async fn check_tenant(&self, interface: &str, tenant: &str) -> Result<(), ProviderError> {
+        let by_id = filter("network-interface-id", interface);
+        let found: Interfaces = self.0.call("DescribeNetworkInterfaces", by_id).await?;
+        let mut found = found.network_interface_set.item.iter();
+        if found.any(|one| {
+            one.network_interface_id == interface
+                && one.tag_set.get(TENANT).as_deref() == Some(tenant)
+        }) {
+            return Ok(());
+        }
+        Err(Failure::Refused.because(format!(
+            "there is no network interface {interface:?} with the tag {TENANT}={tenant}; check its id, or ask an administrator to tag it"
+        )))
+    }
+
+    async fn associate(&self, id: &str, interface: &str) -> Result<Attachment, ProviderError> {
         // AWS would replace the address that the interface has.
         let there = self
             .addresses(filter("network-interface-id", interface))

@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use aws_config::{BehaviorVersion, Region};
 use aws_credential_types::Credentials;
+use aws_credential_types::provider::error::CredentialsError;
 use aws_credential_types::provider::{ProvideCredentials, SharedCredentialsProvider};
 use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, sign};
 use aws_sigv4::sign::v4::SigningParams;
@@ -112,19 +113,32 @@ impl Endpoint {
     }
 
     async fn credentials(&self) -> Result<Credentials, ProviderError> {
-        let lasts = |kept: &Credentials| {
-            kept.expiry()
-                .is_none_or(|end| SystemTime::now() + RENEWAL < end)
+        let lasting = |time: Duration| {
+            let lasts = |kept: &Credentials| {
+                kept.expiry()
+                    .is_none_or(|end| SystemTime::now() + time < end)
+            };
+            self.cached().clone().filter(lasts)
         };
-        if let Some(kept) = self.cached().clone().filter(lasts) {
+        if let Some(kept) = lasting(RENEWAL) {
             return Ok(kept);
         }
-        let problem = match tokio::time::timeout(TIMEOUT, self.source.provide_credentials()).await {
-            Ok(Ok(fresh)) => return Ok(self.cached().insert(fresh).clone()),
-            Ok(Err(error)) => innermost(&error),
-            Err(late) => late.to_string(),
-        };
-        tracing::warn!("no credentials for AWS: {problem}");
+        let answer = tokio::time::timeout(TIMEOUT, self.source.provide_credentials()).await;
+        let error =
+            match answer.unwrap_or_else(|_| Err(CredentialsError::provider_timed_out(TIMEOUT))) {
+                Ok(fresh) => return Ok(self.cached().insert(fresh).clone()),
+                Err(error) => error,
+            };
+        tracing::warn!("no new credentials for AWS: {}", innermost(&error));
+        if let Some(kept) = lasting(TIMEOUT) {
+            return Ok(kept);
+        }
+        // A source that has given credentials before is not missing, whatever the error says.
+        if self.cached().is_some() || matches!(error, CredentialsError::ProviderTimedOut(_)) {
+            return Err(Failure::Unavailable.because(
+                "the source of ipledger's credentials for AWS gives none at the moment; it is asked again",
+            ));
+        }
         Err(Failure::Denied.because(
             "ipledger has no credentials for AWS; give it an IAM role, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
         ))
@@ -211,4 +225,42 @@ fn refusal(what: &str, status: StatusCode, text: &str) -> ProviderError {
         _ => &message,
     };
     failure.because(format!("{what} failed with {code}: {advice}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use aws_credential_types::credential_fn::provide_credentials_fn;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_outage_of_their_source_is_not_taken_for_missing_credentials() {
+        // Whether the source hangs, for how many seconds the last credentials are valid, and what comes of it.
+        for (hangs, left, expected) in [
+            (false, Some(200), None),
+            (true, Some(200), None),
+            (false, Some(0), Some(Failure::Unavailable)),
+            (true, None, Some(Failure::Unavailable)),
+            (false, None, Some(Failure::Denied)),
+        ] {
+            let source = provide_credentials_fn(move || async move {
+                if hangs {
+                    std::future::pending::<()>().await;
+                }
+                Err(CredentialsError::not_loaded("no answer from the instance"))
+            });
+            let end = left.map(|left| SystemTime::now() + Duration::from_secs(left));
+            let kept = end.map(|end| Credentials::new("id", "secret", None, Some(end), "test"));
+            let url = url("http://127.0.0.1").unwrap();
+            let endpoint = Endpoint {
+                client: client(&url).unwrap(),
+                url,
+                region: String::new(),
+                source: SharedCredentialsProvider::new(source),
+                credentials: Mutex::new(kept),
+            };
+            let failure = endpoint.credentials().await.err().map(|e| e.failure);
+            assert_eq!(failure, expected, "{hangs} {left:?}");
+        }
+    }
 }
