@@ -178,8 +178,7 @@ fn what_is_not_clearly_free_is_not_handed_out() {
 
 #[test]
 fn an_address_under_an_unknown_title_is_kept_from_claims() {
-    let sheet =
-        "Subnet,Adresse,Host,iLO,DNS\n10.0.0.0/24,10.0.0.2,a,BMC - 10.0.0.3,9.9.9.9/10.0.0.4";
+    let sheet = "Subnet,Adresse,Host,iLO,DNS\n10.0.0.0/24,10.0.0.2,a,BMC - https://10.0.0.3/admin,9.9.9.9/10.0.0.4";
     assert_plan(
         &Ledger::new(),
         "csv",
@@ -223,6 +222,7 @@ fn a_dhcp_pool_is_left_out_however_it_is_written_and_nothing_else_is() {
         ("DHCP,", "10.0.0.100,10.0.0.200"),
         ("IP,To", "10.0.0.100,10.0.0.200"),
         ("Pool start,Pool end", "10.0.0.100,10.0.0.200"),
+        ("Status,DHCP Start,DHCP End", "free,10.0.0.100,10.0.0.200"),
     ] {
         assert!(excludes(pool), "{pool:?}");
     }
@@ -295,6 +295,53 @@ fn an_import_that_was_cut_off_is_completed_and_free_addresses_are_taken() {
 }
 
 #[test]
+fn an_import_that_was_cut_off_makes_the_class_of_addresses_in_no_network() {
+    let ledger = Ledger::new();
+    let spec = json!({"address": "10.9.9.9", "className": "odd", "inUseBy": "printer"});
+    let address = json!({"apiVersion": "local.sdn.cozystack.io/v1alpha1", "kind": "IPAddress", "metadata": {"name": "ip-10-9-9-9"}, "spec": spec});
+    ledger.create("ipaddresses", &address);
+    let sheet = "address,note\n10.9.9.9,printer";
+    assert_plan(&ledger, "csv --class odd", sheet, &["odd 1 10.9.9.9"]);
+}
+
+#[test]
+fn a_mentioned_address_that_a_claim_holds_is_warned_of_unless_a_row_says_so() {
+    let ledger = Ledger::new();
+    ledger.prints("claim web --class pool --wait");
+    let warnings = |sheet| {
+        let said = with_file(&ledger, "import csv", sheet);
+        assert_eq!(said.code, Some(0), "{said:?}");
+        said.err
+    };
+    let told = warnings("Subnet,DNS\n192.0.2.0/29,192.0.2.0");
+    assert!(told.contains("DNS: 192.0.2.0 is held by"), "{told}");
+    assert_eq!(warnings("IP,Host,Gateway\n192.0.2.0,web,192.0.2.0"), "");
+}
+
+#[test]
+fn an_address_without_a_vrf_is_in_that_of_its_subnet_or_else_in_the_chosen_one() {
+    let ledger = Ledger::new();
+    let lists = r#"{"data": [{"id": "8", "subnetId": "7", "ip": "10.0.0.2", "hostname": "a"},
+            {"id": "7", "subnetId": 8, "ip": "10.0.0.3", "hostname": "b"}]}
+        {"data": [{"id": "7", "subnet": "10.0.0.0", "mask": "24", "vrfId": "3"},
+            {"id": "8", "subnet": "10.0.0.0", "mask": "24", "vrfId": null}]}"#;
+    let sheet = "Subnet,VRF\n10.0.0.0/24,blue\nIP,Host\n10.0.0.2,a";
+    for (words, content, claim) in [
+        ("phpipam --vrf 3", lists, "default/a"),
+        ("phpipam --vrf global", lists, "default/b"),
+        ("csv --vrf blue", sheet, "default/a"),
+        ("csv", sheet, "default/a"),
+        ("csv --vrf global", "IP,Host\n10.0.0.2/24,a", "default/a"),
+    ] {
+        let plan = import(&ledger, &format!("{words} --dry-run"), content);
+        assert!(
+            plan.contains(claim) && plan.contains("1 class, 1 address and 1 claim"),
+            "{words}: {plan}"
+        );
+    }
+}
+
+#[test]
 fn netbox_has_nested_prefixes_ranges_vrfs_and_hosts_with_several_addresses() {
     let ledger = Ledger::new();
     with_file(
@@ -305,7 +352,7 @@ fn netbox_has_nested_prefixes_ranges_vrfs_and_hosts_with_several_addresses() {
             .next()
             .unwrap(),
     );
-    let export = "Prefix,Status,Pool\n10.0.0.0/8,Container,False\n10.0.0.0/23,Active,True\n10.0.1.0/24,Active,False\n10.0.2.0/24,Reserved,False\n\
+    let export = "Prefix,Status,Pool,VRF\n10.0.0.0/8,Container,False\n10.0.0.0/23,Active,True\n10.0.1.0/24,Active,False\n10.0.2.0/24,Reserved,False\n\
         Start address,End address,Status\n10.0.1.100/24,10.0.1.199/24,Active\n\
         IP Address,VRF,Role,DNS name\n10.0.1.2/24,Global,,a\n10.0.0.2/23,Global,,a\n2001:db8:7::2/64,Global,,a\n\
         10.0.1.1/24,Global,VRRP,r1\n10.0.1.1/24,Global,VRRP,r2\n10.0.1.2/24,Blue,,b\n";

@@ -6,6 +6,7 @@
 //! | which encodings, separators and workbooks are read? | `sheets.rs` |
 //! | where is the header, and which rows are data? | `tables.rs`, `columns.rs` |
 //! | what does a row mean? | `record.rs`, `cells.rs`, `mentions.rs` |
+//! | which rows does `--vrf` choose? | `vrfs.rs` |
 //! | how are API responses and MetalLB's objects read? | `json.rs`, `metallb.rs` |
 //! | which classes are made, and what overlaps? | `classes.rs`, `owners.rs` |
 //! | which addresses and claims are made, and what conflicts? | `plan.rs` |
@@ -24,6 +25,7 @@ mod record;
 mod report;
 mod sheets;
 mod tables;
+mod vrfs;
 mod write;
 
 use std::io::Read;
@@ -72,6 +74,7 @@ pub(super) async fn run(
             Err(reason) => inventory.findings.error(&file, reason),
         }
     }
+    vrfs::read_chosen(reading, &mut inventory);
     inventory.check_as_a_whole(args);
     let ledger = snapshot(client).await?;
     let plan = plan::plan(&mut inventory, &ledger, reading);

@@ -102,8 +102,20 @@ pub(super) fn surrounding(text: &str) -> Result<ParsedItem, RangeError> {
     }
 }
 
-/// Reads an address with or without a prefix length.
+/// Reads an address with or without a prefix length or mask.
 pub(super) fn host(text: &str) -> Result<Ip, String> {
+    let ip = leading_host(text)?;
+    match text.split_once('/') {
+        Some((_, rest)) if prefix_length(rest).is_none() => Err(format!(
+            "`{}` behind {ip} is not a netmask; write for example 24 or 255.255.255.0, and give each address a row of its own",
+            rest.trim()
+        )),
+        _ => Ok(ip),
+    }
+}
+
+/// Reads the address before the first slash. In prose, the path of a URL may follow.
+pub(super) fn leading_host(text: &str) -> Result<Ip, String> {
     let address = text.split_once('/').map_or(text, |(address, _)| address);
     Ip::parse(address.trim()).map_err(|e| e.to_string())
 }

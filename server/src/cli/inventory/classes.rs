@@ -170,18 +170,37 @@ impl<'a> Classes<'a> {
                 format!("{ip} is in no network of the files or the ledger; add its network, or name a class for such addresses with --class")
             })?,
         };
-        if !self.ledger.classes.contains_key(&Key::class(name)) {
-            let class = self
-                .new
-                .entry(name.clone())
-                .or_insert_with(|| Class::new(&entry.at, "", true));
-            class.listed.push(ip.into());
-            // Beside the networks of its class it may lie in a DHCP pool, as in an exported sheet.
-            if class.own == RangeSet::new() {
-                class.usable.insert(ip.into());
-            }
-        }
+        self.list(name, entry);
         Ok(name.clone())
+    }
+
+    /// As [`Self::assign`], for an address that the ledger has in this class. An import that was cut off may have written the
+    /// address and not yet the class.
+    pub(super) fn assign_again(
+        &mut self,
+        entry: &Entry,
+        fallback: Option<&String>,
+        class: &String,
+    ) {
+        if !self.covers(entry) && entry.class.as_ref().or(fallback) == Some(class) {
+            self.list(class, entry);
+        }
+    }
+
+    /// Adds an address that lies in no network to a class, unless the ledger has that class.
+    fn list(&mut self, name: &str, entry: &Entry) {
+        if self.ledger.classes.contains_key(&Key::class(name)) {
+            return;
+        }
+        let class = self
+            .new
+            .entry(name.to_owned())
+            .or_insert_with(|| Class::new(&entry.at, "", true));
+        class.listed.push(entry.ip.into());
+        // Beside the networks of its class it may lie in a DHCP pool, as in an exported sheet.
+        if class.own == RangeSet::new() {
+            class.usable.insert(entry.ip.into());
+        }
     }
 }
 

@@ -209,6 +209,7 @@ impl Header {
         let mask = values.get(&Column::Mask).map_or("", String::as_str);
         let own = with_mask(&own, mask).unwrap_or(own);
         let mut record = Record::new(row.at.clone(), values);
+        record.has_vrf_column = self.has(Column::Vrf);
         for (position, cell) in &row.cells {
             if record
                 .values

@@ -66,7 +66,7 @@ pub(super) fn read(text: &str, file: &Place, reading: Reading<'_>, inventory: &m
             .saturating_sub(text.as_ptr().addr());
         let line = line_ends.partition_point(|end| *end < offset) + 1;
         let at = file.line(line as u64).item(index + 1);
-        let record = Record::new(at, values(item, reading, &mut meanings));
+        let record = record(at, item, reading, &mut meanings);
         if record.is_folder() {
             continue;
         }
@@ -78,7 +78,7 @@ pub(super) fn read(text: &str, file: &Place, reading: Reading<'_>, inventory: &m
             inventory.findings.warn(&record.at, text);
         }
         match record.has_addresses() {
-            true => record.read(reading, inventory),
+            true => inventory.records.push(record),
             false => inventory.findings.error(
                 &record.at,
                 "this item has no address; fetch the list of prefixes, ranges or addresses",
@@ -103,23 +103,22 @@ fn pages(text: &str) -> serde_json::Result<Vec<Page<'_>>> {
 /// The meaning of each key so far: all items have the same ones.
 type Meanings = BTreeMap<String, Option<(usize, Column)>>;
 
-fn values(
-    item: &RawValue,
-    reading: Reading<'_>,
-    meanings: &mut Meanings,
-) -> BTreeMap<Column, String> {
+fn record(at: Place, item: &RawValue, reading: Reading<'_>, meanings: &mut Meanings) -> Record {
     let fields: Map<String, Value> = serde_json::from_str(item.get()).unwrap_or_default();
+    let mut record = Record::new(at, BTreeMap::new());
+    let id = fields.get("id").filter(|_| fields.contains_key("subnet"));
+    record.subnet_id = fields.get("subnetId").or(id).and_then(text_of);
     let known = fields.into_iter().filter_map(|(key, value)| {
         let meaning = (*meanings
             .entry(key)
             .or_insert_with_key(|key| meaning(key, reading)))?;
+        record.has_vrf_column |= meaning.1 == Column::Vrf;
         Some((meaning, text_of(&value).filter(|text| !text.is_empty())?))
     });
-    let mut values = BTreeMap::new();
     for ((_, column), text) in BTreeMap::from_iter(known) {
-        values.entry(column).or_insert(text);
+        record.values.entry(column).or_insert(text);
     }
-    values
+    record
 }
 
 fn text_of(value: &Value) -> Option<String> {

@@ -12,6 +12,7 @@ const FILLERS: [&str; 5] = ["-", "range", "is", "from", "von"];
 const LINKS: [&str; 5] = ["-", "to", "until", "through", "bis"];
 
 /// Something that a cell names.
+#[derive(Debug)]
 pub(super) enum Mention {
     Range(IpRange),
     /// Usually an address. Anything else is reported as not imported.
@@ -40,7 +41,7 @@ pub(super) fn in_cell(title: &str, cell: &str, own: &str) -> Vec<Mention> {
 
     let mut found = addresses_in(&spaced);
     found.retain(|text| {
-        !cells::host(text).is_ok_and(|ip| ranges.iter().any(|range| range.contains(ip)))
+        !cells::leading_host(text).is_ok_and(|ip| ranges.iter().any(|range| range.contains(ip)))
     });
     // All but the first address, the gateway and the last one: such a range only spells the network out.
     let network = cells::surrounding(own).ok().map(|item| item.range);
@@ -142,7 +143,7 @@ fn range_at(words: &[&str], at: usize, title: &str, own: &str) -> Option<IpRange
 /// The whole address of an end such as `200`, `.200` or `.1.200`. Its other octets are those of `like`.
 fn completed(end: &str, like: &str) -> Option<String> {
     let end = end.trim_matches('.');
-    if let Ok(ip) = cells::host(end) {
+    if let Ok(ip) = cells::leading_host(end) {
         return Some(ip.to_string());
     }
     let missing = 4_usize.checked_sub(end.split('.').count())?;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use ipledger_core::api::Key;
 use ipledger_core::net::{Ip, IpRange, RangeSet};
 
+use super::record::Record;
 use crate::cli::args::InventoryArgs;
 
 /// The annotation that keeps the description of an imported class, claim or reservation.
@@ -167,6 +168,8 @@ pub(super) fn shortened(text: &str, bytes: usize) -> &str {
 /// The content of all files.
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
+    /// Rows that are not read yet: whether one counts may depend on a later file.
+    pub(super) records: Vec<Record>,
     pub(super) networks: Vec<Network>,
     /// Networks that the rows of addresses imply. Each counts only if the files declare none around its address.
     pub(super) implied: Vec<(Ip, Network)>,
@@ -177,10 +180,10 @@ pub(super) struct Inventory {
     pub(super) entries: Vec<Entry>,
     /// Addresses that rows mention in passing, such as gateways. They are in use even without a row of their own.
     pub(super) mentioned: BTreeMap<Ip, Entry>,
+    /// Those of them that are gateways.
+    pub(super) gateways: BTreeSet<Ip>,
     /// Rows that have an address and say nothing about it.
     pub(super) blank: Vec<Place>,
-    /// Where each VRF first appears.
-    pub(super) vrfs: BTreeMap<String, Place>,
     /// Pages of API responses by the total that they announce: the first one, and the distinct items of all.
     pub(super) pages: BTreeMap<usize, (Place, BTreeSet<String>)>,
     pub(super) findings: Findings,
@@ -201,7 +204,6 @@ impl Inventory {
 
     /// Finds what no single row shows.
     pub(super) fn check_as_a_whole(&mut self, args: &InventoryArgs) {
-        self.check_vrfs(&args.vrf);
         for (total, (at, seen)) in self
             .pages
             .iter()
@@ -226,31 +228,6 @@ impl Inventory {
                 self.blank.len()
             );
             self.findings.warn(first, text);
-        }
-    }
-
-    fn check_vrfs(&mut self, chosen: &[String]) {
-        let names: Vec<&str> = self.vrfs.keys().map(String::as_str).collect();
-        let names = names.join(", ");
-        if let Some(last) = self
-            .vrfs
-            .values()
-            .max()
-            .filter(|_| chosen.is_empty() && self.vrfs.len() > 1)
-        {
-            let text = format!(
-                "there are several VRFs ({names}), and a ledger is one address space; choose with --vrf NAME, repeated for \
-                 VRFs that do not overlap"
-            );
-            self.findings.error(last, text);
-            // Each address that two VRFs share would be another error.
-            self.entries.clear();
-        }
-        for name in chosen.iter().filter(|name| !self.vrfs.contains_key(*name)) {
-            let text = format!(
-                "no row is in VRF `{name}`; leave the option out, or write one of [{names}]"
-            );
-            self.findings.error(&Place::file("--vrf"), text);
         }
     }
 }

@@ -87,22 +87,33 @@ pub(super) fn plan(inventory: &mut Inventory, ledger: &Ledger, reading: Reading<
     let mut classes = Classes::plan(inventory, ledger, reading.source);
     let findings = &mut inventory.findings;
     let mut entries = distinct(&inventory.entries, findings);
-    for entry in inventory
-        .mentioned
-        .values()
-        .filter(|entry| classes.covers(entry))
-    {
-        if ledger
-            .address(entry.ip)
-            .is_none_or(|address| address.spec.claim_ref.is_none())
-        {
-            entries.entry(entry.ip).or_insert_with(|| entry.clone());
+    for entry in inventory.mentioned.values() {
+        if entries.contains_key(&entry.ip) {
+            continue;
+        }
+        let address = ledger.address(entry.ip);
+        if address.is_none_or(|address| address.spec.claim_ref.is_none()) {
+            entries.extend(classes.covers(entry).then(|| (entry.ip, entry.clone())));
+        } else if let Err(reason) = must_write(entry, ledger, findings) {
+            let text = format!(
+                "{}: {reason}; if the claim is right, give the address a row with its name",
+                entry.user()
+            );
+            // Other columns often point to hosts, such as name servers.
+            match inventory.gateways.contains(&entry.ip) {
+                true => findings.conflict(&entry.at, text),
+                false => findings.warn(&entry.at, text),
+            }
         }
     }
     let mut steps = Vec::new();
     for entry in one_for_each_family(entries, ledger, findings) {
         let class = match ledger.address(entry.ip) {
-            Some(address) => Ok(address.spec.class_name.clone()),
+            Some(address) => {
+                let class = &address.spec.class_name;
+                classes.assign_again(&entry, reading.args.class.as_ref(), class);
+                Ok(class.clone())
+            }
             None => {
                 ledger.check_pools(
                     &entry.at,

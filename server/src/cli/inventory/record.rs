@@ -18,11 +18,16 @@ const SHARED_ROLES: [&str; 6] = ["anycast", "vip", "vrrp", "hsrp", "glbp", "carp
 const NOT_NAMES: [&str; 5] = ["free", "available", "unused", "unassigned", "reserved"];
 
 /// The values of a row of a table, or of an item of an API response.
+#[derive(Debug)]
 pub(super) struct Record {
     pub(super) at: Place,
     pub(super) values: BTreeMap<Column, String>,
     /// Addresses in other columns, such as that of a management port, each behind the title of its column.
     pub(super) mentions: Vec<(String, Mention)>,
+    /// Whether the row has a place for a VRF, be it empty.
+    pub(super) has_vrf_column: bool,
+    /// The number by which the API of phpIPAM ties a subnet and its addresses together.
+    pub(super) subnet_id: Option<String>,
 }
 
 impl Record {
@@ -31,6 +36,8 @@ impl Record {
             at,
             values,
             mentions: Vec::new(),
+            has_vrf_column: false,
+            subnet_id: None,
         }
     }
 
@@ -84,16 +91,10 @@ impl Record {
 
     /// Adds the row to the inventory, or says why that cannot be done.
     pub(super) fn read(mut self, reading: Reading<'_>, inventory: &mut Inventory) {
-        let vrf = match self.get(Column::Vrf).to_lowercase() {
-            name if ["", "0", "default"].contains(&name.as_str()) => "global".to_owned(),
-            name => name,
-        };
-        let is_chosen = reading.args.vrf.is_empty() || reading.args.vrf.contains(&vrf);
-        inventory.vrfs.entry(vrf).or_insert_with(|| self.at.clone());
         if reading.source == Source::Csv {
             self.move_misplaced();
         }
-        if is_chosen && let Err(reason) = self.add(reading, inventory) {
+        if let Err(reason) = self.add(reading, inventory) {
             inventory.findings.error(&self.at, reason);
         }
     }
@@ -123,12 +124,16 @@ impl Record {
         for address in self.addresses() {
             self.add_address(address, status, reading, inventory)?;
         }
-        if let Some(start) = self.numeric(Column::Start) {
-            let range = format!(
-                "{}-{}",
-                cells::host(start)?,
-                cells::host(self.get(Column::End))?
-            );
+        let ends = (self.numeric(Column::Start), self.numeric(Column::End));
+        if let (Some(end), None) | (None, Some(end)) = ends {
+            return Err(format!("{end} is only one end of a range; write both"));
+        }
+        if let (Some(start), Some(end)) = ends {
+            let range = format!("{}-{}", cells::host(start)?, cells::host(end)?);
+            // The status is that of the network or address, if the row has one.
+            let is_beside =
+                self.addresses().next().is_some() || self.numeric(Column::Network).is_some();
+            let status = if is_beside { Status::Withheld } else { status };
             self.add_range(&range, status, inventory)?;
         }
         if self.addresses().next().is_none()
@@ -147,6 +152,7 @@ impl Record {
         if let Some(gateway) = self.numeric(Column::Gateway).filter(|text| text.len() > 1) {
             let ip = cells::host(gateway).map_err(|_| format!("gateway `{gateway}` is not an address; write one whole address, and nothing else"))?;
             inventory.mention(&self.at, ip, "gateway");
+            inventory.gateways.insert(ip);
         }
         // In an IPAM, every address has a record of its own.
         for (title, mention) in self
@@ -164,7 +170,7 @@ impl Record {
 
     fn add_mention(&self, title: &str, text: &str, inventory: &mut Inventory) {
         let several = cells::range(text).ok().filter(|item| item.range.size() > 1);
-        match (several, cells::host(text)) {
+        match (several, cells::leading_host(text)) {
             (None, Ok(ip)) => inventory.mention(
                 &self.at,
                 ip,

@@ -69,7 +69,7 @@ fn read_sheet(
                     .warn(&row.at, "this row begins with #, and is skipped");
             }
         } else if let Some(title) = network_title(row) {
-            title.read(reading, inventory);
+            inventory.records.push(title);
         } else if let Some(header) = &header {
             read_row(row, header, reading, inventory);
         } else if row.cells.values().any(|cell| looks_like_address(cell)) {
@@ -107,7 +107,7 @@ fn read_row(row: &Row, header: &Header, reading: Reading<'_>, inventory: &mut In
         if is_blank && !reading.source.nests() && header.known() + header.unused.len() > 1 {
             inventory.blank.push(row.at.clone());
             if reading.args.blank_is_free {
-                return record.free().read(reading, inventory);
+                return inventory.records.push(record.free());
             }
         } else if record.is_blank()
             && reading.args.blank_is_free
@@ -116,7 +116,7 @@ fn read_row(row: &Row, header: &Header, reading: Reading<'_>, inventory: &mut In
             let text = "this row counts as in use, because a column that is not imported has a value; remove that column if it is free";
             inventory.findings.warn(&row.at, text);
         }
-        record.read(reading, inventory);
+        inventory.records.push(record);
     } else if let Some(stray) = record.stray_address(row) {
         let text =
             format!("{stray} is not in the column of addresses; move it there, or remove the row");
