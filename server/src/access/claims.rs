@@ -23,7 +23,12 @@ pub(crate) async fn check(
         return Ok(None);
     };
     let is_tenant = matches!(user.role, Role::Editor | Role::Admin);
-    if is_tenant && rules::check_size(new, LARGEST).is_err() {
+    let excess = |object| match rules::check_size(object, LARGEST) {
+        Err(StoreError::TooLarge { size, .. }) => Some(size),
+        _ => None,
+    };
+    // What the core adds can make it too large, and its tenant must still be able to take a finalizer off.
+    if is_tenant && excess(new) > old.and_then(excess) {
         let most = LARGEST / 1024;
         return Ok(Some(format!(
             "it has more than {most} KiB, which only operators may write"
@@ -87,7 +92,9 @@ pub(crate) async fn check(
     }
     let message = match claim.spec.address_name.as_str() {
         // The default class may be another one tomorrow.
-        "" => "name a class in spec.className that you may use; there is not one default class",
+        "" => {
+            "name a class in spec.className that you may use; only a new claim gets the default class, if there is one"
+        }
         _ => "a claim with spec.addressName must name the class of that address in spec.className",
     };
     Ok(Some(message.to_owned()))

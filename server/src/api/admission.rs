@@ -3,7 +3,7 @@
 
 use axum::http::{HeaderMap, HeaderValue, header};
 use ipledger_core::api::validate::{self, UnknownField};
-use ipledger_core::api::{Kind, Object};
+use ipledger_core::api::{Kind, Object, Timestamp};
 use ipledger_core::store::FieldError;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Event, Service};
@@ -145,6 +145,8 @@ fn unreadable_for_clients(body: &Value, kind: Kind) -> Option<FieldError> {
             time.is_some_and(|time| {
                 let (_, decimals) = time.split_once('.').unwrap_or_default();
                 decimals.bytes().take_while(u8::is_ascii_digit).count() != 6
+                    || time.contains(['t', 'z'])
+                    || time.parse::<Timestamp>().is_err()
             })
         };
         let field = fields.into_iter().find(is_wrong)?;
@@ -153,8 +155,19 @@ fn unreadable_for_clients(body: &Value, kind: Kind) -> Option<FieldError> {
             "must have microseconds, as 2026-11-30T17:06:41.000000Z",
         ))
     };
-    match kind {
-        Kind::Service => read::<Service>(body),
+    // The types here read an absent field as its default; those of Python refuse it.
+    let lacks = |list: &str, fields: &[&str]| {
+        let items = list.split('.').fold(body, |at, name| &at[name]).as_array();
+        items?.iter().enumerate().find_map(|(n, item)| {
+            let field = fields.iter().find(|field| item[**field].is_null())?;
+            Some(FieldError::new(
+                format!("{list}[{n}].{field}"),
+                "is required",
+            ))
+        })
+    };
+    let error = match kind {
+        Kind::Service => read::<Service>(body).or_else(|| lacks("spec.ports", &["port"])),
         Kind::Event => {
             read::<Event>(body).or_else(|| micro_times(["eventTime", "series.lastObservedTime"]))
         }
@@ -162,7 +175,9 @@ fn unreadable_for_clients(body: &Value, kind: Kind) -> Option<FieldError> {
             read::<Lease>(body).or_else(|| micro_times(["spec.acquireTime", "spec.renewTime"]))
         }
         _ => read::<AnyKind>(body),
-    }
+    };
+    let of_owner = ["apiVersion", "kind", "name", "uid"];
+    error.or_else(|| lacks("metadata.ownerReferences", &of_owner))
 }
 
 /// Manifests say `labels:` with nothing behind it, and tools write `resourceVersion: ""` for none.

@@ -10,10 +10,11 @@
 //! is answered with `Conflict`, and repeating this one never helps.
 
 use ipledger_core::api::names::{
-    ADDRESS_PROTECTION, CLAIM_PROTECTION, PARKED_FOR, RESERVED, TAKE_FROM,
+    ADDRESS_PROTECTION, CLAIM_PROTECTION, PARKED_FOR, POOL_PROTECTION, RESERVED, TAKE_FROM,
 };
 use ipledger_core::api::{
-    AddressPhase, ClaimRef, IPAddressSpec, IPBlockSpec, IPHolderSpec, Key, Kind, Object, Role,
+    AddressPhase, ClaimRef, IPAddressSpec, IPBlockSpec, IPHolderSpec, Key, Kind, Object,
+    ReclaimPolicy, Role,
 };
 use ipledger_core::store::{FieldError, ReadAt, Store, StoreError, StoreExt};
 use serde::Deserialize;
@@ -45,6 +46,29 @@ pub(super) async fn check(store: &dyn Store, old: &Object, new: &Object) -> Resu
         }
         Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
         Err(e) => Err(e.into()),
+    }
+}
+
+/// Refuses to let a pool go while nodes have blocks of it: a class could then take the addresses of their workloads.
+pub(super) async fn check_pool(
+    store: &dyn Store,
+    old: &Object,
+    new: &Object,
+) -> Result<(), StoreError> {
+    let protected = |pool: &Object| pool.metadata.has_finalizer(POOL_PROTECTION);
+    if !old.metadata.is_deleting() || !protected(old) || protected(new) {
+        return Ok(());
+    }
+    let mut blocks = store.list_all::<IPBlockSpec>().await?.into_iter();
+    match blocks.find(|block| block.spec.pool.uid == old.metadata.uid) {
+        None => Ok(()),
+        Some(block) => Err(StoreError::Forbidden {
+            key: old.key(),
+            reason: format!(
+                "node {} still has its block {}; the pool goes by itself once workloads have released its addresses",
+                block.spec.holder, block.spec.cidr
+            ),
+        }),
     }
 }
 
@@ -83,7 +107,8 @@ pub(super) async fn check_deletion(store: &dyn Store, key: &Key) -> Result<(), A
     .into())
 }
 
-/// Leaves the records of administrators to them. A driver deletes only what a driver has made.
+/// Leaves the records of administrators to them. A driver deletes only what a driver has made, and a binding core only what
+/// it reclaims by the policy `Delete`.
 pub(super) async fn check_deleter(
     store: &dyn Store,
     caller: &Caller,
@@ -93,16 +118,26 @@ pub(super) async fn check_deleter(
         return Ok(());
     };
     let address = store.find::<IPAddressSpec>(key, ReadAt::Latest).await?;
-    let is_by_hand = address.is_some_and(|address| {
-        let is_static = address.spec.source.is_none() || address.is_reserved();
-        !address.spec.in_use_by.is_empty() || (is_static && user.role == Role::Driver)
+    let is_kept = address.is_some_and(|address| {
+        let spec = &address.spec;
+        let is_bound = spec.claim_ref.as_ref().is_some_and(|r| !r.uid.is_empty());
+        !spec.in_use_by.is_empty()
+            || match user.role {
+                Role::Driver => spec.source.is_none() || address.is_reserved(),
+                _ => {
+                    spec.reclaim_policy == ReclaimPolicy::Retain
+                        || spec.claim_ref.is_none()
+                        || (address.is_reserved() && !is_bound)
+                }
+            }
     });
-    if !is_by_hand {
+    if !is_kept {
         return Ok(());
     }
     Err(StoreError::Forbidden {
         key: key.clone(),
-        reason: "an administrator has recorded this address, and only one deletes it".to_owned(),
+        reason: "an administrator has recorded or retained this address, and only one deletes it"
+            .to_owned(),
     })
 }
 

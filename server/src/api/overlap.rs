@@ -96,8 +96,14 @@ impl Pools {
     ) -> Result<Pools, StoreError> {
         let mut pools = store.list_all::<IPPoolSpec>().await?;
         pools.retain(|pool| Some(&pool.key()) != written);
-        let reservations = store.list_all::<IPReservationSpec>().await?;
-        let others = reservations.iter().filter(|r| Some(&r.key()) != written);
+        // They only matter in a pool, and an import asks this for each of its addresses.
+        let reservations = match written {
+            Some(key) if key.kind == Kind::IPAddress && pools.is_empty() => Vec::new(),
+            _ => store.list_all::<IPReservationSpec>().await?,
+        };
+        // One that is being deleted goes with its last finalizer, without another check.
+        let stays = |r: &&IPReservation| Some(&r.key()) != written && !r.metadata.is_deleting();
+        let others = reservations.iter().filter(stays);
         let sets: Vec<RangeSet> = others.map(IPReservation::ranges).collect();
         let reserved = sets.iter().flat_map(RangeSet::ranges).collect();
         Ok(Pools { pools, reserved })
@@ -120,7 +126,7 @@ impl Pools {
         }
         let held = search(store, &[Kind::IPHolder], &own.intersect(&self.all())).await?;
         Ok(held.map(|found| {
-            format!("{found}; `ipledger who` names its workload, which has to release it first")
+            format!("{found}; its workload has to release it first, and a cool-down has to end: see `ipledger who`")
         }))
     }
 
@@ -213,13 +219,10 @@ pub(super) fn addresses(object: &Object) -> RangeSet {
             Some(RangeSet::from_ranges([ip.into()]))
         }
         Kind::IPHolder => {
-            let held = IPHolder::from_object(object).ok()?.spec.allocations;
-            Some(
-                held.into_values()
-                    .flat_map(|a| a.ips)
-                    .map(IpRange::from)
-                    .collect(),
-            )
+            let record = IPHolder::from_object(object).ok()?.spec;
+            let held = record.allocations.into_values().flat_map(|a| a.ips);
+            let resting = record.cooling.into_iter().map(|rest| rest.ip);
+            Some(held.chain(resting).map(IpRange::from).collect())
         }
         Kind::IPReservation => Some(IPReservation::from_object(object).ok()?.ranges()),
         _ => Some(assignable(&IPPool::from_object(object).ok()?)),

@@ -14,6 +14,21 @@ async fn nothing_is_stored_that_would_break_the_lists_of_typed_clients() {
     for (path, object, field) in [
         (CLAIMS, owned, "metadata.ownerReferences"),
         (
+            "/api/v1/namespaces/team-a/services",
+            json!({"metadata": {"name": "a", "ownerReferences": [{}]}}),
+            "metadata.ownerReferences[0].apiVersion",
+        ),
+        (
+            "/api/v1/namespaces/team-a/services",
+            json!({"metadata": name, "spec": {"ports": [{}]}}),
+            "spec.ports[0].port",
+        ),
+        (
+            "/apis/coordination.k8s.io/v1/namespaces/team-a/leases",
+            json!({"metadata": name, "spec": {"renewTime": "2026-11-30 17:06:41.000000Z"}}),
+            "spec.renewTime",
+        ),
+        (
             "/apis/coordination.k8s.io/v1/namespaces/team-a/leases",
             json!({"metadata": name, "spec": {"renewTime": "2026-11-30T17:06:41Z"}}),
             "spec.renewTime",

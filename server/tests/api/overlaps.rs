@@ -119,3 +119,44 @@ async fn the_check_finds_an_overlap_that_another_server_has_let_in() {
         "{problems}"
     );
 }
+
+#[tokio::test]
+async fn a_reservation_that_is_being_deleted_covers_nothing() {
+    let server = with_a_reservation().await;
+    server.made(CLASSES, &class_in_the_pool()).await;
+    reserve(&server, "second").await;
+    let held = json!({"metadata": {"finalizers": ["example.com/x"]}});
+    server.patch(&path("ipreservations/r"), &held).await;
+    assert_eq!(server.delete(&path("ipreservations/r")).await.code, 200);
+    let last = server.delete(&path("ipreservations/second")).await;
+    last.refused(422, "Invalid");
+}
+
+#[tokio::test]
+async fn a_class_gets_no_address_that_rests() {
+    let server = with_a_reservation().await;
+    let rest = json!({"ip": "10.0.0.12", "handle": "web", "releasedAt": "2026-12-01T10:00:00Z"});
+    let record = object("IPHolder", "n1", json!({"cooling": [rest]}));
+    let record = Object::from_value(record).unwrap();
+    server.store.create(record).await.unwrap();
+    let answer = server.post(CLASSES, &class_in_the_pool()).await;
+    answer.refused(422, "Invalid");
+}
+
+#[tokio::test]
+async fn a_deleted_pool_keeps_its_finalizer_while_a_node_has_a_block_of_it() {
+    let server = Server::new();
+    let mut pool = object("IPPool", "p", json!({"cidr": "10.0.0.0/24"}));
+    pool["metadata"]["finalizers"] = json!([ipledger_core::api::names::POOL_PROTECTION]);
+    let pool = server.made(&path("ippools"), &pool).await;
+    let of_pool = json!({"name": "p", "uid": pool["metadata"]["uid"]});
+    let spec = json!({"cidr": "10.0.0.0/26", "holder": "n1", "pool": of_pool});
+    let block = object("IPBlock", "10-0-0-0-26", spec);
+    server.made(&path("ipblocks"), &block).await;
+    server.delete(&path("ippools/p")).await;
+    let bare = json!({"metadata": {"finalizers": null}});
+    let answer = server.patch(&path("ippools/p"), &bare).await;
+    assert!(answer.refused(403, "Forbidden").contains("node n1"));
+    server.delete(&path("ipblocks/10-0-0-0-26")).await;
+    assert_eq!(server.patch(&path("ippools/p"), &bare).await.code, 200);
+}

@@ -10,6 +10,7 @@ use tower::ServiceExt;
 use super::*;
 use crate::access::AccessOptions;
 use crate::api;
+use crate::api::patch::merge;
 use crate::clock::SystemClock;
 
 const LOCAL: &str = "/apis/local.sdn.cozystack.io/v1alpha1";
@@ -108,6 +109,10 @@ impl World {
         let answer = self.routes.clone().oneshot(request.body(body).unwrap());
         let answer = answer.await.unwrap();
         let code = answer.status().as_u16();
+        if code == 200 && path.contains("watch=true") {
+            // It has no end.
+            return (code, Value::Null);
+        }
         let text = to_bytes(answer.into_body(), usize::MAX).await.unwrap();
         (code, serde_json::from_slice(&text).unwrap_or_default())
     }
@@ -118,7 +123,7 @@ impl World {
             "verb": verb, "group": kind.group(), "resource": kind.plural(),
             "subresource": if status { "status" } else { "" },
             "namespace": if kind.namespaced() { "a" } else { "" },
-            "name": if verb == "list" || verb == "create" { "" } else { "n1" },
+            "name": if ["list", "watch", "create"].contains(&verb) { "" } else { "n1" },
         });
         let review = json!({"spec": {"resourceAttributes": attributes}});
         let path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
@@ -145,6 +150,7 @@ async fn what_a_role_may_do_is_what_an_access_review_says() {
             for (verb, method, status) in [
                 ("get", "GET", false),
                 ("list", "GET", false),
+                ("watch", "GET", false),
                 ("create", "POST", false),
                 ("update", "PUT", false),
                 ("patch", "PATCH", false),
@@ -155,7 +161,7 @@ async fn what_a_role_may_do_is_what_an_access_review_says() {
                 ("patch", "PATCH", true),
             ] {
                 let mut path = path_of(kind, "a");
-                if !["list", "create", "deletecollection"].contains(&verb) {
+                if !["list", "watch", "create", "deletecollection"].contains(&verb) {
                     path += "/n1";
                 }
                 if status {
@@ -163,9 +169,8 @@ async fn what_a_role_may_do_is_what_an_access_review_says() {
                 }
                 let object = json!({"apiVersion": kind.api_version(), "kind": kind.name(), "metadata": {"name": "n1"}});
                 let body = (method != "GET" && method != "DELETE").then_some(&object);
-                let (code, answer) = world
-                    .ask(who, method, &format!("{path}?dryRun=All"), body)
-                    .await;
+                let path = format!("{path}?dryRun=All&watch={}", verb == "watch");
+                let (code, answer) = world.ask(who, method, &path, body).await;
                 let message = answer["message"].as_str().unwrap_or_default();
                 let is_refused = code == 403 && message.ends_with(BY_ROLE);
                 let may = world.may(who, verb, kind, status).await;
@@ -286,22 +291,57 @@ async fn each_field_is_written_by_its_owner_alone_whatever_the_method() {
             &["driver"],
         ),
     ] {
-        for who in world.tokens.keys() {
+        let (_, before) = world.ask("owner", "GET", path, None).await;
+        world.only_these_write(writers, path, &change, true).await;
+        if !path.ends_with("/status") {
+            world.only_these_create(writers, path, &change).await;
+        }
+        // And the way back: who may not set a field may not remove it either.
+        let (code, after) = world.ask("owner", "PATCH", path, Some(&change)).await;
+        assert_eq!(code, 200, "{after}");
+        if after == before {
+            // The server drops the mark of a reservation that names no claim.
+            continue;
+        }
+        let back = undo(&change, &before);
+        world.only_these_write(writers, path, &back, false).await;
+        assert_eq!(world.ask("owner", "PATCH", path, Some(&back)).await.0, 200);
+    }
+}
+
+/// The merge patch that takes a change back.
+fn undo(change: &Value, before: &Value) -> Value {
+    match change.as_object().filter(|_| before.is_object()) {
+        Some(fields) => {
+            let back = |(name, value): (&String, _)| (name.clone(), undo(value, &before[name]));
+            Value::Object(fields.iter().map(back).collect())
+        }
+        None => before.clone(),
+    }
+}
+
+impl World {
+    /// Each user tries a change with each method. A server-side apply removes no field that others have set, so it is
+    /// tried only if the change `adds`.
+    async fn only_these_write(&self, writers: &[&str], path: &str, change: &Value, adds: bool) {
+        let path = format!("{path}?dryRun=All&fieldManager=test&force=true");
+        let (_, mut object) = self.ask("owner", "GET", &path, None).await;
+        merge(&mut object, change);
+        let step = |part: &String| match &object[part] {
+            Value::Null => json!({"op": "remove", "path": format!("/{part}")}),
+            value => json!({"op": "add", "path": format!("/{part}"), "value": value}),
+        };
+        let steps = change.as_object().unwrap().keys().map(step).collect();
+        let mut ways = vec![
+            ("PUT", "json", &object),
+            ("PATCH", "merge-patch+json", change),
+            ("PATCH", "json-patch+json", &steps),
+        ];
+        ways.extend(adds.then_some(("PATCH", "apply-patch+yaml", &object)));
+        for who in self.tokens.keys() {
             let may = *who == "owner" || writers.contains(who);
-            let path = format!("{path}?dryRun=All&fieldManager=test&force=true");
-            let (_, mut object) = world.ask("owner", "GET", &path, None).await;
-            super::super::patch::merge(&mut object, &change);
-            let parts = change.as_object().unwrap().keys();
-            let steps = parts.map(
-                |part| json!({"op": "add", "path": format!("/{part}"), "value": object[part]}),
-            );
-            for (method, form, body) in [
-                ("PUT", "json", &object),
-                ("PATCH", "merge-patch+json", &change),
-                ("PATCH", "json-patch+json", &steps.collect()),
-                ("PATCH", "apply-patch+yaml", &object),
-            ] {
-                let (code, answer) = world.send(who, (method, form), &path, Some(body)).await;
+            for (method, form, body) in &ways {
+                let (code, answer) = self.send(who, (method, form), &path, Some(body)).await;
                 let right = if may { 200 } else { 403 };
                 assert_eq!(
                     code, right,
@@ -309,8 +349,37 @@ async fn each_field_is_written_by_its_owner_alone_whatever_the_method() {
                 );
             }
             let strategic = ("PATCH", "strategic-merge-patch+json");
-            let (code, _) = world.send(who, strategic, &path, Some(&change)).await;
+            let (code, _) = self.send(who, strategic, &path, Some(change)).await;
             assert!([403, 415].contains(&code), "{who} {path}: {code}");
+        }
+    }
+
+    /// Each user tries to create an object like the one at this path, with the change in it.
+    async fn only_these_create(&self, writers: &[&str], path: &str, change: &Value) {
+        let (_, like) = self.ask("owner", "GET", path, None).await;
+        let mut object = json!({"apiVersion": like["apiVersion"], "kind": like["kind"],
+            "metadata": {"name": "ip-192-0-2-8"}, "spec": like["spec"]});
+        let is_address = like["kind"] == "IPAddress";
+        if is_address {
+            object["spec"]["address"] = json!("192.0.2.8");
+        }
+        merge(&mut object, change);
+        // Whoever creates an address says what it is, and who owns it.
+        let is_free = !change["spec"].is_null() || !change["metadata"]["ownerReferences"].is_null();
+        let path = format!("{}?dryRun=All", path.rsplit_once('/').unwrap().0);
+        for who in self.tokens.keys() {
+            let may = match *who {
+                "owner" => true,
+                "driver" => is_address && (is_free || writers.contains(who)),
+                "editor" | "admin" => writers.contains(who),
+                _ => false,
+            };
+            let (code, answer) = self.ask(who, "POST", &path, Some(&object)).await;
+            assert_eq!(
+                code,
+                if may { 201 } else { 403 },
+                "{who} {object}: {answer}"
+            );
         }
     }
 }
@@ -702,7 +771,7 @@ async fn a_new_object_has_only_what_its_maker_may_write() {
         ),
     ] {
         let mut object = object.clone();
-        super::super::patch::merge(&mut object, &with);
+        merge(&mut object, &with);
         let path = format!("{}?dryRun=All", path_of(kind, "a"));
         let (code, answer) = world.ask(who, "POST", &path, Some(&object)).await;
         assert_eq!(code, expected, "{who} {object}: {answer}");
@@ -778,6 +847,53 @@ async fn only_an_admin_deletes_the_record_of_a_printer() {
         for path in [&format!("{all}/ip-192-0-2-20"), &all] {
             assert_eq!(world.ask(who, "DELETE", path, None).await.0, code, "{who}");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_binding_core_deletes_only_what_it_reclaims() {
+    let world = World::new().await;
+    let all = format!("{LOCAL}/ipaddresses");
+    let holder = json!({"namespace": "a", "name": "web"});
+    let reserved = json!({"local.sdn.cozystack.io/reserved": "true"});
+    for (n, policy, holder, annotations, code) in [
+        (1, "Delete", &holder, json!({}), 200),
+        (2, "Retain", &holder, json!({}), 403),
+        (3, "Delete", &holder, reserved, 403),
+        (4, "Delete", &Value::Null, json!({}), 403),
+    ] {
+        let address = json!({"apiVersion": Kind::IPAddress.api_version(), "kind": "IPAddress",
+            "metadata": {"name": format!("ip-192-0-2-{n}"), "annotations": annotations},
+            "spec": {"address": format!("192.0.2.{n}"), "className": "lan", "reclaimPolicy": policy, "claimRef": holder}});
+        assert_eq!(
+            world.ask("owner", "POST", &all, Some(&address)).await.0,
+            201
+        );
+        let one = format!("{all}/ip-192-0-2-{n}");
+        assert_eq!(
+            world.ask("controller", "DELETE", &one, None).await.0,
+            code,
+            "{n}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_tenant_may_shrink_an_object_that_is_too_large_and_not_grow_it() {
+    let world = World::new().await;
+    let all = path_of(Kind::Service, "a");
+    let large = json!({"metadata": {"name": "large", "finalizers": ["example.com/x"],
+        "annotations": {"a": "x".repeat(70_000)}}});
+    assert_eq!(world.ask("owner", "POST", &all, Some(&large)).await.0, 201);
+    for (change, code) in [
+        (json!({"metadata": {"labels": {"a": "b"}}}), 403),
+        (json!({"metadata": {"finalizers": null}}), 200),
+    ] {
+        let one = format!("{all}/large");
+        assert_eq!(
+            world.ask("editor", "PATCH", &one, Some(&change)).await.0,
+            code
+        );
     }
 }
 
