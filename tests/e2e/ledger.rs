@@ -236,6 +236,14 @@ fn a_quiescent_server_writes_nothing() {
 }
 
 #[test]
+fn what_signing_in_costs_a_bind_is_measured() {
+    let words = ["bench", "bind", "--claims=20", "--tls"];
+    let said = crate::commands::Said::of(&ipledger_tests::program::cli("", &words));
+    assert_eq!(said.code, Some(0), "{said:?}");
+    assert_eq!(said.out.matches("binds a second").count(), 2, "{said:?}");
+}
+
+#[test]
 fn what_the_api_costs_beside_watches_is_measured() {
     let words = [
         "bench",

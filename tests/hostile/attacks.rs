@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ipledger_tests::random::Random;
-use serde_json::Value;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 use crate::client::Client;
+use crate::refusals::outcome;
 use crate::site::claim;
 
 pub struct Attacker {
@@ -39,14 +39,8 @@ pub const ATTACKS: [Attack; 7] = [
 const API: &str = "/apis/local.sdn.cozystack.io/v1alpha1";
 const METHODS: [&str; 6] = ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
 
-/// Code and reason of an answer.
 fn note(answers: &mut Answers, answer: std::io::Result<(u16, String)>) {
-    let Ok((code, body)) = answer else {
-        return;
-    };
-    let body: Value = serde_json::from_str(&body).unwrap_or_default();
-    let reason = body["reason"].as_str().unwrap_or_default();
-    answers.insert(format!("{code} {reason}").trim().to_owned());
+    answers.extend(answer.ok().as_ref().map(outcome));
 }
 
 impl Attacker {

@@ -5,6 +5,7 @@
 
 mod attacks;
 mod client;
+mod refusals;
 mod site;
 
 use std::collections::BTreeSet;
@@ -31,7 +32,8 @@ const MEMORY: u64 = 128 << 20;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hostile_user_breaks_nothing_writes_nothing_elsewhere_and_slows_nobody() {
     let site = Site::start();
-    let (good, bad) = (site.user("good", "team-good"), site.user("bad", "team-bad"));
+    let good = site.user("good", "team-good", &[]);
+    let bad = site.user("bad", "team-bad", &[]);
     let before = site.others();
 
     let watches = std::env::var("IPLEDGER_IDLE_WATCHES").ok();

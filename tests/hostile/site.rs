@@ -63,7 +63,7 @@ impl Site {
     }
 
     /// What the owner's command prints.
-    fn run(&self, arguments: &[&str]) -> String {
+    pub fn run(&self, arguments: &[&str]) -> String {
         let server = format!("https://127.0.0.1:{}", self.port);
         let mut command = command(self.home.path());
         let out = command
@@ -75,11 +75,11 @@ impl Site {
     }
 
     /// An editor of one namespace, who may draw from one class.
-    pub fn user(&self, name: &str, namespace: &str) -> Arc<Client> {
+    pub fn user(&self, name: &str, namespace: &str, more: &[&str]) -> Arc<Client> {
         let create = [
             "user", "create", name, "--role", "editor", "--in", namespace, "--class", "lan",
         ];
-        let config: Value = serde_json::from_str(&self.run(&create)).unwrap();
+        let config: Value = serde_json::from_str(&self.run(&[&create, more].concat())).unwrap();
         let token = config["users"][0]["user"]["token"].as_str().unwrap();
         let authority = self.home.path().join("ipledger.db.access/ca.crt");
         let authority = std::fs::read_to_string(authority).unwrap();
@@ -93,7 +93,10 @@ impl Site {
         let users = self.run(&["user", "list"]);
         let nodes = self.run(&["get", "nodes"]);
         let pools = self.run(&["get", "ippools"]);
-        [claim, classes, users, nodes, pools].join("\n")
+        let address = self.run(&["get", "address", "10.0.0.0", "-o", "yaml"]);
+        let services = self.run(&["get", "services", "-n", "team-good"]);
+        let pods = self.run(&["get", "pods", "-A"]);
+        [claim, address, classes, users, nodes, pools, services, pods].join("\n")
     }
 
     /// Resident bytes of the server.
