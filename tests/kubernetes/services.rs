@@ -274,13 +274,15 @@ async fn whatever_becomes_of_ranges_and_classes_no_service_is_renumbered(cluster
     for name in ["a", "b", "c"] {
         site.claim(name, "IPv4");
         site.serve(name, name, &["IPv4"]);
-        before.insert(name, site.until_served(name, name));
+        site.until_served(name, name);
+        before.insert(name, site.get("service", name));
     }
     let unchanged = |site: &Site, what: &str| {
         // MetalLB looks at every Service when its pools change.
         let pool = site.pool();
-        for (name, ips) in &before {
-            assert_eq!(site.ingress(name), *ips, "{what}: {pool}");
+        // With its revision, so that an address that was withdrawn for a moment shows at any later step.
+        for (name, service) in &before {
+            assert_eq!(site.get("service", name), *service, "{what}: {pool}");
         }
     };
     let pool_has = |site: &Site, range: &str| {
@@ -562,5 +564,18 @@ async fn services_that_have_addresses_already_keep_them_when_the_ledger_takes_ov
         right["metadata"]["uid"]
     );
     site.until_served("right", "late");
+
+    let denies = [&ENABLED[..], &["loadBalancer.pinActions={Deny}"]].concat();
+    chart::install_with(&site.cluster, &denies);
+    eventually("a pin by hand is refused", || {
+        let annotate = ["annotate", "service", "past", "-n", TEAM, "--as=tenant"];
+        let pin = ["--dry-run=server", "lbipam.cilium.io/ips=192.0.2.1"];
+        let said = site
+            .cluster
+            .kubectl(&[&annotate[..], &pin].concat())
+            .output();
+        let said = said.unwrap();
+        !said.status.success() && String::from_utf8_lossy(&said.stderr).contains("past the ledger")
+    });
     site.finish();
 }

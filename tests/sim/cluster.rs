@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ipledger_core::api::{
-    ClaimFamily, IPAddressClaim, IPBlock, IPBlockSpec, Key, Kind, Node, NodeSpec, Service,
+    AddressPhase, ClaimFamily, IPAddress, IPAddressClaim, IPAddressSpec, IPBlock, IPBlockSpec, Key,
+    Kind, Node, NodeSpec, Service,
 };
 use ipledger_core::runtime::{EachObject, Executor, LogEvents, ObjectPlanner};
 use ipledger_core::store::Preconditions;
@@ -150,6 +151,45 @@ fn settle(world: &mut World, balancer: &mut Balancer) -> Result<(), Failure> {
     Err("the load balancer does not come to rest".to_owned())
 }
 
+/// A Service of another namespace names a claim, and one without a claim takes traffic on a held address. The first gets
+/// nothing. The second puts the address in conflict, for as long as it is there.
+fn strangers(world: &mut World) -> Result<(), Failure> {
+    let foreign = Key {
+        namespace: "b".to_owned(),
+        ..key(Kind::Service, "foreign")
+    };
+    services::ask(world.ledger(), &foreign, "a/k1");
+    world.trouble_for(30);
+    world.settle()?;
+    let service = world.ledger().get(&foreign).expect("it was made");
+    if service.metadata.annotation(services::PINS).is_some() {
+        return Err(format!("{foreign} has an address of another namespace"));
+    }
+    let is_held = |a: &IPAddress| a.phase() == Some(AddressPhase::Bound);
+    let addresses = world.ledger().all::<IPAddressSpec>();
+    let Some(held) = addresses.into_iter().find(is_held) else {
+        return Ok(());
+    };
+    let is_in_conflict = |world: &mut World| {
+        world.trouble_for(30);
+        world.settle()?;
+        let now = world.ledger().get(&held.key()).expect("it is held");
+        let now = IPAddress::from_object(&now).expect("it is well-formed");
+        Ok::<_, Failure>(now.phase() == Some(AddressPhase::Conflict))
+    };
+    let intruder = key(Kind::Service, "intruder");
+    services::ask(world.ledger(), &intruder, "");
+    services::show(world.ledger(), &intruder, [held.spec.address.clone()]);
+    if !is_in_conflict(world)? {
+        return Err(format!("{} has an intruder, and no conflict", held.key()));
+    }
+    delete(world.ledger(), Kind::Service, "intruder");
+    if is_in_conflict(world)? {
+        return Err(format!("{} stays in conflict", held.key()));
+    }
+    Ok(())
+}
+
 fn start<P: ObjectPlanner>(world: &mut World, name: &str, planner: fn() -> P) {
     world.run(
         name.to_owned(),
@@ -201,6 +241,7 @@ pub fn play(seed: u64) -> (Result<(), Failure>, World) {
     let result = result
         .and_then(|()| settle(&mut world, &mut balancer))
         .and_then(|()| every_node_has_its_block(world.ledger()))
+        .and_then(|()| strangers(&mut world))
         .and_then(|()| world.finish());
     (result, world)
 }

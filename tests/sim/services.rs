@@ -22,6 +22,9 @@ pub const PINS: &str = "metallb.io/loadBalancerIPs";
 /// Where it reads from which pool they are to come.
 const POOL: &str = "metallb.io/address-pool";
 
+/// An annotation of the tenant.
+pub const OWN: &str = "example.com/owner";
+
 /// Starts association drivers, which all work.
 pub fn start(world: &mut World, drivers: usize) {
     for n in 0..drivers {
@@ -46,6 +49,8 @@ pub fn ask(ledger: &Ledger, key: &Key, claim: &str) {
         service.metadata.namespace.clone_from(&key.namespace);
         service.metadata.name.clone_from(&key.name);
         service.spec.type_ = "LoadBalancer".to_owned();
+        let own = (OWN.to_owned(), "the tenant".to_owned());
+        service.metadata.annotations.extend([own]);
         asks(&mut service);
         ledger.add(Who::Tenant, &service);
     }
@@ -160,19 +165,24 @@ fn balance(ledger: &Ledger, service: &Service, services: &[Service]) {
         BTreeSet::new()
     };
     if now != next {
-        let ingress = next.into_iter().map(|ip| LoadBalancerIngress {
-            ip,
-            ..LoadBalancerIngress::default()
-        });
-        let balancer = LoadBalancerStatus {
-            ingress: ingress.collect(),
-            ..LoadBalancerStatus::default()
-        };
-        let show = |service: &mut Service| {
-            service.status.get_or_insert_default().load_balancer = Some(balancer);
-        };
-        ledger.edit(Who::Sketch, &service.key(), Part::Status, show);
+        show(ledger, &service.key(), next);
     }
+}
+
+/// The load balancer says that it takes traffic for a Service on these addresses.
+pub fn show(ledger: &Ledger, key: &Key, ips: impl IntoIterator<Item = String>) {
+    let ingress = ips.into_iter().map(|ip| LoadBalancerIngress {
+        ip,
+        ..LoadBalancerIngress::default()
+    });
+    let balancer = LoadBalancerStatus {
+        ingress: ingress.collect(),
+        ..LoadBalancerStatus::default()
+    };
+    let show = |service: &mut Service| {
+        service.status.get_or_insert_default().load_balancer = Some(balancer);
+    };
+    ledger.edit(Who::Sketch, key, Part::Status, show);
 }
 
 /// Each claim that has addresses serves one of the Services that ask for it, and nothing is left of the others.

@@ -254,7 +254,7 @@ impl Association {
                     reason: "PinRemoved".to_owned(),
                     message: format!(
                         "somebody removes or changes the annotation {} of this Service, which gives it the address of its \
-                         claim; it is written again at most once a minute",
+                         claim; it is written again after a pause of up to a minute",
                         pinned.as_ref().map_or("", |pinned| &pinned.key)
                     ),
                 });

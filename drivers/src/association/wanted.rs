@@ -197,7 +197,7 @@ pub(super) fn wanted(
         Some(_) => Refusal {
             reason: "ClaimReplaced",
             message: format!(
-                "claim {name} was deleted and created again; this Service keeps the address that it has. To give it the \
+                "claim {name} was deleted and created again, or its address was taken from it; this Service keeps the address that it has. To give it the \
                  one of the new claim, remove the annotation {CLAIM} and write it again"
             ),
         },

@@ -174,6 +174,13 @@ pub(super) fn of_load_balancer() -> Vec<Row> {
             "/spec/ipAddressPools",
             json!(["ipledger"]),
         ),
+        row(
+            "loadBalancer.advertise",
+            json!("BGP"),
+            "BGPAdvertisement/ipledger",
+            "/spec/ipAddressPools",
+            json!(["ipledger"]),
+        ),
     ]
 }
 

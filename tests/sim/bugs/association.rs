@@ -5,6 +5,8 @@ use ipledger_sim::Bug;
 use super::place;
 
 const PLANNER: &str = "drivers/src/association/planner.rs";
+const INTRUDERS: &str = "drivers/src/association/intruders.rs";
+const VIEW: &str = "drivers/src/association/view.rs";
 const WANTED: &str = "drivers/src/association/wanted.rs";
 
 pub const BUGS: &[Bug] = &[
@@ -73,6 +75,50 @@ pub const BUGS: &[Bug] = &[
             "Some(_) => written.is_some()",
             "written.is_some()",
             "false",
+        )],
+    },
+    Bug {
+        name: "ForeignKeysRemoved",
+        what: "annotations of the tenant go with the pin",
+        caught_by: "an annotation of the tenant",
+        places: &[place(
+            PLANNER,
+            "",
+            "annotations.remove(&written.key)",
+            "{ annotations.retain(|key, _| key == super::CLAIM); annotations.remove(&written.key) }",
+        )],
+    },
+    Bug {
+        name: "IntruderUnseen",
+        what: "a Service takes traffic on a held address without a claim, and nobody is told",
+        caught_by: "no conflict",
+        places: &[place(
+            INTRUDERS,
+            "",
+            "Some(service) != owner.as_ref()",
+            "false",
+        )],
+    },
+    Bug {
+        name: "ConflictForEver",
+        what: "an address stays in conflict when the intruder is gone (rule phases-of-drivers)",
+        caught_by: "stays in conflict",
+        places: &[place(
+            INTRUDERS,
+            "",
+            "status.phase == Some(AddressPhase::Conflict)",
+            "false",
+        )],
+    },
+    Bug {
+        name: "ForeignClaim",
+        what: "a Service gets the address of a claim of another namespace",
+        caught_by: "another namespace",
+        places: &[place(
+            VIEW,
+            "",
+            "check_name(name).ok()?",
+            "if let Some((namespace, name)) = name.split_once('/') { return Some(Key::claim(namespace, name)); }",
         )],
     },
 ];

@@ -1,12 +1,12 @@
 //! No address is pinned on two Services, at any revision, or on the next one before the load balancer of the last one has let
-//! it go (rule one-pin-an-address).
+//! it go (rule one-pin-an-address). A driver leaves the annotations of the tenant alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ipledger_core::api::{Key, Object, Service};
 
 use crate::ledger::Who;
-use crate::services::{PINS, shown};
+use crate::services::{OWN, PINS, shown};
 
 /// What the drivers have pinned on which Service, or left there.
 #[derive(Default)]
@@ -16,12 +16,21 @@ pub struct Pins {
     last: BTreeMap<String, Key>,
     /// What the load balancer of each Service takes traffic on.
     shown: BTreeMap<Key, BTreeSet<String>>,
+    /// The Services that have an annotation of their tenant.
+    annotated: BTreeSet<Key>,
 }
 
 impl Pins {
     /// Takes in a write to a Service. Returns what is wrong with it.
     pub fn written(&mut self, who: Who, service: &Object, gone: bool) -> Option<String> {
         let key = service.key();
+        if !gone && service.metadata.annotation(OWN).is_some() {
+            self.annotated.insert(key.clone());
+        } else if self.annotated.remove(&key) && who == Who::Driver {
+            return Some(format!(
+                "a driver removes an annotation of the tenant from {key}"
+            ));
+        }
         let pins = service.metadata.annotations.get(PINS).filter(|_| !gone);
         let ips: BTreeSet<&str> = pins.into_iter().flat_map(|ips| ips.split(',')).collect();
         self.pinned
