@@ -19,6 +19,8 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cases/kubectl");
 const MANY: &str = "/apis/ipam.local.sdn.cozystack.io/v1alpha1/ipreservations";
 /// Before a line that says something else on a cluster.
 const DIFFERS: &str = "# DIFFERS: ";
+/// Behind the reason: what both say all the same.
+const BOTH: &str = "; both say: ";
 /// Lines that may differ.
 const MOST: usize = 15;
 
@@ -76,10 +78,16 @@ fn kubectl_says_the_same_with_and_without_a_cluster(cluster: &mut Installation) 
                 "$ {line}\n-- on SQLite:\n{sqlite}\n-- on etcd:\n{etcd}"
             ));
         }
+        let agree = |why: &str| {
+            let (_, words) = why.split_once(BOTH).expect("it says what both say");
+            let same_exit = there.lines().last() == sqlite.lines().last();
+            same_exit && there.contains(words) && sqlite.contains(words)
+        };
         match (there == sqlite, reason.take()) {
-            (true, None) | (false, Some(_)) => {}
+            (true, None) => {}
+            (false, Some(why)) if agree(why) => {}
             (true, Some(why)) => wrong.push(format!("$ {line}\nis the same now: {why}")),
-            (false, None) => wrong.push(format!(
+            (false, _) => wrong.push(format!(
                 "$ {line}\n-- on a cluster:\n{there}\n-- here:\n{sqlite}"
             )),
         }

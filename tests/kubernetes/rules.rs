@@ -12,9 +12,6 @@ use crate::cluster::Cluster;
 
 cases![Shared: each_object_of_the_table_is_taken_or_refused_as_by_our_own_server];
 
-/// Only nodes write these, each with a program of ours.
-const RECORDS: &str = "IPHolder";
-
 /// A rule of a definition: the kind, the field, which sort of rule, and what it says.
 type Rule = (String, String, &'static str, String);
 
@@ -28,9 +25,7 @@ async fn each_object_of_the_table_is_taken_or_refused_as_by_our_own_server(clust
     for (_, definition) in cluster.definitions() {
         let kind = definition["spec"]["names"]["kind"].as_str().unwrap();
         let schema = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
-        if kind != RECORDS {
-            rules(schema, kind, "", &mut needed);
-        }
+        rules(schema, kind, "", &mut needed);
     }
     assert!(needed.len() > 100, "{needed:#?}");
     // A block of a negative size also breaks the rule about the others.

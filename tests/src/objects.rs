@@ -8,7 +8,7 @@ const TABLE: &str = include_str!("../cases/objects.txt");
 const GROUP: &str = "local.sdn.cozystack.io";
 
 /// A kind of the table: its word there, its name, where its objects are, and a good one.
-const KINDS: [(&str, &str, &str, &str, &str); 7] = [
+const KINDS: [(&str, &str, &str, &str, &str); 8] = [
     (
         "class",
         "IPAddressClass",
@@ -44,6 +44,7 @@ const KINDS: [(&str, &str, &str, &str, &str); 7] = [
         "checked",
         r#"{"addresses": ["10.0.0.1"]}"#,
     ),
+    ("holder", "IPHolder", "ipholders", "checked", "{}"),
     ("config", "IPAMConfig", "ipamconfigs", "default", "{}"),
     (
         "block",
