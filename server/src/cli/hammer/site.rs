@@ -143,6 +143,17 @@ impl Site {
         self.put(POOLS[0], &self.pool(EDITED, self.bits, 30))
             .await?;
         self.put(POOLS[1], &self.six()).await?;
+        // It would stay for its blocks, and pools that were deleted before they had a finalizer have left addresses elsewhere.
+        let key = Key::cluster(Kind::IPPool, POOLS[2]);
+        self.delete(&key).await?;
+        let let_go = |pool: &mut IPPool| !std::mem::take(&mut pool.metadata.finalizers).is_empty();
+        insist(
+            async || match self.store.update_with(&key, Part::Main, let_go).await {
+                Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
+                Err(e) => Err(e),
+            },
+        )
+        .await?;
         let all = self.pool(REPLACED, self.bits + PARTS.ilog2(), 30);
         self.make_anew(all).await
     }
