@@ -10,7 +10,7 @@
 //! is answered with `Conflict`, and repeating this one never helps.
 
 use ipledger_core::api::names::{
-    ADDRESS_PROTECTION, CLAIM_PROTECTION, PARKED_FOR, POOL_PROTECTION, RESERVED, TAKE_FROM,
+    ADDRESS_PROTECTION, CLAIM_PROTECTION, PARKED_FOR, RESERVED, TAKE_FROM,
 };
 use ipledger_core::api::{
     AddressPhase, ClaimRef, IPAddressSpec, IPBlockSpec, IPHolderSpec, Key, Kind, Object,
@@ -46,29 +46,6 @@ pub(super) async fn check(store: &dyn Store, old: &Object, new: &Object) -> Resu
         }
         Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
         Err(e) => Err(e.into()),
-    }
-}
-
-/// Refuses to let a pool go while nodes have blocks of it: a class could then take the addresses of their workloads.
-pub(super) async fn check_pool(
-    store: &dyn Store,
-    old: &Object,
-    new: &Object,
-) -> Result<(), StoreError> {
-    let protected = |pool: &Object| pool.metadata.has_finalizer(POOL_PROTECTION);
-    if !old.metadata.is_deleting() || !protected(old) || protected(new) {
-        return Ok(());
-    }
-    let mut blocks = store.list_all::<IPBlockSpec>().await?.into_iter();
-    match blocks.find(|block| block.spec.pool.uid == old.metadata.uid) {
-        None => Ok(()),
-        Some(block) => Err(StoreError::Forbidden {
-            key: old.key(),
-            reason: format!(
-                "node {} still has its block {}; the pool goes by itself once workloads have released its addresses",
-                block.spec.holder, block.spec.cidr
-            ),
-        }),
     }
 }
 

@@ -60,7 +60,11 @@ pub(super) async fn check(
                 .against_claims(store, &gained.intersect(&pools.all()))
                 .await?
         }
-        _ => pools.against_blocks(store, &gained).await?,
+        _ => match pools.against_blocks(store, &gained).await? {
+            // Workloads keep their addresses when the pool is gone.
+            None if may_be_in_a_block(api, new) => held(store, &gained).await?,
+            found => found,
+        },
     };
     match found {
         None => Ok(turn),
@@ -68,6 +72,17 @@ pub(super) async fn check(
             let errors = vec![FieldError::new(field, overlap)];
             Err(WriteError::Refused(ApiError::invalid(&key, errors)))
         }
+    }
+}
+
+/// Spares the addresses, which come by the thousand, a look into all records of nodes.
+fn may_be_in_a_block(api: &ApiState, object: &Object) -> bool {
+    match IPAddress::from_object(object).ok().and_then(|a| a.ip()) {
+        Some(ip) => api
+            .blocks
+            .as_ref()
+            .is_some_and(|b| b.space().holder_of(ip).is_some()),
+        None => true,
     }
 }
 
@@ -124,10 +139,7 @@ impl Pools {
         if let Some(found) = pools.find_map(|pool| shared(&open, pool.key(), &assignable(pool))) {
             return Ok(Some(format!("{found}; {ADVICE}")));
         }
-        let held = search(store, &[Kind::IPHolder], &own.intersect(&self.all())).await?;
-        Ok(held.map(|found| {
-            format!("{found}; its workload has to release it first, and a cool-down has to end: see `ipledger who`")
-        }))
+        held(store, &own.intersect(&self.all())).await
     }
 
     /// Whether claims have, or can get, some of these addresses for workloads.
@@ -162,6 +174,14 @@ impl Pools {
 
 pub(crate) const ADVICE: &str =
     "give them different addresses, or keep those out of the pool with an IPReservation";
+
+/// Whether workloads hold some of these addresses, or have just released them.
+async fn held(store: &dyn Store, own: &RangeSet) -> Result<Option<String>, StoreError> {
+    let found = search(store, &[Kind::IPHolder], own).await?;
+    Ok(found.map(|found| {
+        format!("{found}; its workload has to release it first, and a cool-down has to end: see `ipledger who`")
+    }))
+}
 
 fn is_empty(set: &RangeSet) -> bool {
     set.ranges().next().is_none()

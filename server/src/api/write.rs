@@ -240,7 +240,6 @@ pub(super) async fn write_over(
     let _ranges;
     if part == Part::Main {
         held::check(store, current, &new).await?;
-        held::check_pool(store, current, &new).await?;
         _ranges = overlap::check(api, Some(current), &new).await?;
         held::forget_marks(&mut new);
     }

@@ -144,19 +144,13 @@ async fn a_class_gets_no_address_that_rests() {
 }
 
 #[tokio::test]
-async fn a_deleted_pool_keeps_its_finalizer_while_a_node_has_a_block_of_it() {
+async fn a_class_gets_no_address_of_a_workload_whose_pool_is_gone() {
     let server = Server::new();
-    let mut pool = object("IPPool", "p", json!({"cidr": "10.0.0.0/24"}));
-    pool["metadata"]["finalizers"] = json!([ipledger_core::api::names::POOL_PROTECTION]);
-    let pool = server.made(&path("ippools"), &pool).await;
-    let of_pool = json!({"name": "p", "uid": pool["metadata"]["uid"]});
-    let spec = json!({"cidr": "10.0.0.0/26", "holder": "n1", "pool": of_pool});
-    let block = object("IPBlock", "10-0-0-0-26", spec);
-    server.made(&path("ipblocks"), &block).await;
-    server.delete(&path("ippools/p")).await;
-    let bare = json!({"metadata": {"finalizers": null}});
-    let answer = server.patch(&path("ippools/p"), &bare).await;
-    assert!(answer.refused(403, "Forbidden").contains("node n1"));
-    server.delete(&path("ipblocks/10-0-0-0-26")).await;
-    assert_eq!(server.patch(&path("ippools/p"), &bare).await.code, 200);
+    let held = json!({"sequence": 1, "since": "2026-12-01T10:00:00Z", "ips": ["10.0.0.12"]});
+    let record = object("IPHolder", "n1", json!({"allocations": {"web": held}}));
+    let record = Object::from_value(record).unwrap();
+    server.store.create(record).await.unwrap();
+    let answer = server.post(CLASSES, &class_in_the_pool()).await;
+    let said = answer.refused(422, "Invalid");
+    assert!(said.contains("IPHolder n1 has 10.0.0.12"), "{said}");
 }
