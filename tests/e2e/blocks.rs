@@ -23,7 +23,8 @@ impl Site {
     fn new() -> Site {
         let folder = tempfile::tempdir().unwrap();
         let site = Site {
-            server: Server::start(&folder.path().join("l.db"), &[]),
+            // The history is written seconds later, and would be counted among the writes of an assign.
+            server: Server::start(&folder.path().join("l.db"), &["--keep-history=0s"]),
             folder,
         };
         let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/blocks.yaml");
