@@ -565,8 +565,13 @@ async fn services_that_have_addresses_already_keep_them_when_the_ledger_takes_ov
     );
     site.until_served("right", "late");
 
-    let denies = [&ENABLED[..], &["loadBalancer.pinActions={Deny}"]].concat();
-    chart::install_with(&site.cluster, &denies);
+    // What the value `loadBalancer.pinActions` sets.
+    let all = ["get", "validatingadmissionpolicybindings", "-o", "name"];
+    let all = site.cluster.ctl(&all);
+    let binding = all.lines().find(|name| name.contains("pins")).unwrap();
+    let deny = r#"{"spec": {"validationActions": ["Deny"]}}"#;
+    site.cluster
+        .ctl(&["patch", binding, "--type=merge", "-p", deny]);
     eventually("a pin by hand is refused", || {
         let annotate = ["annotate", "service", "past", "-n", TEAM, "--as=tenant"];
         let pin = ["--dry-run=server", "lbipam.cilium.io/ips=192.0.2.1"];

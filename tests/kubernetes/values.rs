@@ -95,6 +95,7 @@ async fn every_value_does_what_it_is_for(cluster: Cluster) {
         ("ServiceMonitor", "monitoring.coreos.com", "v1"),
         ("PrometheusRule", "monitoring.coreos.com", "v1"),
         ("L2Advertisement", "metallb.io", "v1beta1"),
+        ("BGPAdvertisement", "metallb.io", "v1beta1"),
     ] {
         let plural = format!("{}s", kind.to_lowercase());
         let name = format!("{plural}.{group}");
