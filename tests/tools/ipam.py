@@ -1,6 +1,6 @@
 """Runs a real Nautobot or NetBox with a PostgreSQL and a Redis of its own, which end with this process.
 
-    TOOL/bin/python tests/tools/ipam.py prepare NAME            migrates an empty database and keeps it in TOOL
+    TOOL/bin/python tests/tools/ipam.py prepare NAME            makes an empty database and keeps it in TOOL
     TOOL/bin/python tests/tools/ipam.py serve NAME FOLDER PORT  serves a copy on 127.0.0.1, with its data in FOLDER
 
 TOOL is what `tests/tools/build NAME` prints. An administrator's API token is written to FOLDER/token.
@@ -43,19 +43,23 @@ def start_databases(folder):
 
 
 def load(name, folder):
-    """Sets Django up, and returns the function that makes a token for a user."""
+    """Sets Django up, and returns what NAME/product.py defines."""
     product = runpy.run_path(str(HERE / name / "product.py"))
     product["set_up"](folder)
-    return product["token_of"]
+    return product
 
 
 def prepare(name):
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         postgres = start_databases(folder)
-        load(name, folder)
+        product = load(name, folder)
+        from django.apps import apps
+        from django.conf import settings
         from django.core.management import call_command
 
-        call_command("migrate", interactive=False)
+        # Tables straight from the models. Replaying years of migrations takes ten minutes for each product.
+        settings.MIGRATION_MODULES = {app.label: None for app in apps.get_app_configs()}
+        product["create_database"](lambda: call_command("migrate", run_syncdb=True, interactive=False, skip_checks=True))
         postgres.send_signal(signal.SIGINT)
         postgres.wait()
         subprocess.run(["tar", "-czf", DATABASE, "data"], check=True)
@@ -63,7 +67,7 @@ def prepare(name):
 
 def serve(name, folder, port):
     start_databases(folder)
-    token_of = load(name, folder)
+    token_of = load(name, folder)["token_of"]
     from django.contrib.auth import get_user_model
     from django.core.handlers.wsgi import WSGIHandler
     from django.core.servers.basehttp import run

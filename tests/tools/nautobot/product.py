@@ -22,6 +22,16 @@ CELERY_BROKER_URL = "redis+socket://{folder}/redis"
     nautobot.setup(str(config))
 
 
+def create_database(create_tables):
+    """Adds the rows that Nautobot's migrations would have added."""
+    from nautobot.extras.management import populate_status_choices
+    from nautobot.ipam.models import get_default_namespace
+
+    create_tables()
+    populate_status_choices()
+    get_default_namespace()
+
+
 def token_of(user):
     from nautobot.users.models import Token
 

@@ -22,6 +22,15 @@ REDIS = dict(tasks=dict(URL="unix://{folder}/redis?db=0"), caching=dict(URL="uni
     django.setup()
 
 
+def create_database(create_tables):
+    """Adds the collation and the type that NetBox's migrations would have added."""
+    from django.db import connection
+
+    with connection.cursor() as cursor:
+        cursor.execute("CREATE COLLATION natural_sort (provider = icu, locale = 'und-u-kn-true'); CREATE EXTENSION ltree")
+    create_tables()
+
+
 def token_of(user):
     from users.models import Token
 
