@@ -72,7 +72,9 @@ impl Events {
         }
         match value {
             Value::Object(object) => Some(WatchEvent::Applied(object)),
-            Value::Unreadable { reason, .. } => Some(unreadable(key, revision, reason)),
+            Value::Unreadable { reason, .. } => {
+                Some(WatchEvent::unreadable(key, Revision(revision), &reason))
+            }
             Value::Gone(_) => None,
         }
     }
@@ -94,7 +96,11 @@ impl Events {
                 return Ok(Some(WatchEvent::Applied(object)));
             }
             Some(Value::Unreadable { reason, .. }) => {
-                return Ok(Some(unreadable(&key, revision, reason)));
+                return Ok(Some(WatchEvent::unreadable(
+                    &key,
+                    Revision(revision),
+                    &reason,
+                )));
             }
             _ => {}
         }
@@ -124,14 +130,6 @@ impl Events {
             }),
         };
         Ok(last.map(WatchEvent::Deleted))
-    }
-}
-
-fn unreadable(key: &Key, revision: u64, reason: String) -> WatchEvent {
-    WatchEvent::Unreadable {
-        key: key.clone(),
-        revision: Revision(revision),
-        reason,
     }
 }
 

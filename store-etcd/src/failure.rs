@@ -101,9 +101,9 @@ impl Failure {
                 reason: MAKE_SPACE.to_owned(),
             },
             // The answer to a write is small: it tells what stands there instead.
-            Failure::AnswerTooLarge => StoreError::Internal {
-                reason: format!("etcd answered the write of {key} with too much"),
-            },
+            Failure::AnswerTooLarge => {
+                StoreError::internal(format!("etcd answered the write of {key} with too much"))
+            }
             other => other.of_read(&key),
         }
     }
@@ -114,8 +114,10 @@ impl Failure {
             Failure::Compacted => StoreError::Expired {
                 reason: "etcd has compacted it".to_owned(),
             },
-            Failure::Future => unavailable("the revision asked for is not reached yet".to_owned()),
-            Failure::NoSpace => unavailable(MAKE_SPACE.to_owned()),
+            Failure::Future => {
+                StoreError::unavailable("the revision asked for is not reached yet".to_owned())
+            }
+            Failure::NoSpace => StoreError::unavailable(MAKE_SPACE.to_owned()),
             Failure::RequestTooLarge(reason) => StoreError::Forbidden {
                 key: key.clone(),
                 reason: format!(
@@ -123,22 +125,17 @@ impl Failure {
                      --max-request-bytes, or lower the largest object size of ipledger"
                 ),
             },
-            Failure::Denied(reason) => StoreError::Forbidden {
-                key: key.clone(),
-                reason: format!("etcd refuses it: {reason}"),
-            },
-            Failure::AnswerTooLarge => StoreError::Internal {
-                reason: format!("one value of {key} is larger than etcd can hold"),
-            },
+            Failure::Denied(reason) => {
+                StoreError::forbidden(key, format!("etcd refuses it: {reason}"))
+            }
+            Failure::AnswerTooLarge => {
+                StoreError::internal(format!("one value of {key} is larger than etcd can hold"))
+            }
             Failure::NotDone(reason) | Failure::Unknown(reason) => {
-                unavailable(format!("etcd: {reason}"))
+                StoreError::unavailable(format!("etcd: {reason}"))
             }
         }
     }
-}
-
-pub(crate) fn unavailable(reason: String) -> StoreError {
-    StoreError::Unavailable { reason }
 }
 
 #[cfg(test)]

@@ -93,11 +93,7 @@ impl Keys {
         } else {
             ("", rest)
         };
-        Some(Key {
-            kind,
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
-        })
+        Some(Key::new(kind, namespace, name))
     }
 
     /// Where the name of the server lies whose controllers work. No kind has its name.

@@ -53,7 +53,6 @@ use ipledger_core::store::{
     StoreError, WatchOptions, WatchStream,
 };
 
-use crate::failure::unavailable;
 use crate::keys::Keys;
 use crate::members::Members;
 use crate::value::Value;
@@ -164,7 +163,7 @@ impl EtcdStore {
 
     fn check_open(&self) -> Result<(), StoreError> {
         if self.inner.signals.borrow().closed {
-            return Err(unavailable("the store is closed".to_owned()));
+            return Err(StoreError::unavailable("the store is closed".to_owned()));
         }
         Ok(())
     }
@@ -220,21 +219,17 @@ impl Store for EtcdStore {
         self.check_open()?;
         let read = kv::get(&self.inner.members, &self.inner.keys.of(key)).await;
         let (raw, last) = read.map_err(|failure| failure.of_read(key))?;
-        if let ReadAt::NotOlderThan(revision) = at
-            && revision.0 > last
-        {
-            return Err(unavailable(format!(
-                "revision {revision} is not reached yet; the last is {last}"
-            )));
+        if let ReadAt::NotOlderThan(revision) = at {
+            revision.check_reached(last)?;
         }
-        let raw = raw.ok_or_else(|| write::not_found(key))?;
+        let raw = raw.ok_or_else(|| StoreError::not_found(key))?;
         match Value::read(key, raw.revision, &raw.value) {
             Value::Object(object) => {
                 self.inner.recent.put(&object, raw.value.len());
                 Ok(Object::clone(&object))
             }
-            Value::Gone(_) => Err(write::not_found(key)),
-            Value::Unreadable { reason, .. } => Err(value::corrupt(key, &reason)),
+            Value::Gone(_) => Err(StoreError::not_found(key)),
+            Value::Unreadable { reason, .. } => Err(StoreError::corrupt(key, &reason)),
         }
     }
 

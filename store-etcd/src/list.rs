@@ -10,7 +10,7 @@ use crate::event::matches;
 use crate::failure::Failure;
 use crate::keys::Range;
 use crate::kv::{self, Raw};
-use crate::value::{Value, corrupt};
+use crate::value::Value;
 
 /// So many values are read at once.
 const CHUNK: usize = 500;
@@ -114,7 +114,9 @@ impl Inner {
                 }
                 match value {
                     Value::Object(object) => page.items.push(Arc::unwrap_or_clone(object)),
-                    Value::Unreadable { reason, .. } => page.corrupt.push(corrupt(&key, &reason)),
+                    Value::Unreadable { reason, .. } => {
+                        page.corrupt.push(StoreError::corrupt(&key, &reason))
+                    }
                     Value::Gone(_) => {}
                 }
                 last = Some(key);

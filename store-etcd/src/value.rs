@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use ipledger_core::api::{Key, Object};
-use ipledger_core::store::{Revision, StoreError, rules};
+use ipledger_core::store::{StoreError, rules};
 
 const GRAVE_BEGIN: &[u8] = b"{\"gone\":";
 const GRAVE_END: &[u8] = b"}";
@@ -33,7 +33,7 @@ impl Value {
         let inner = bytes
             .strip_prefix(GRAVE_BEGIN)
             .and_then(|rest| rest.strip_suffix(GRAVE_END));
-        match object(key, revision, inner.unwrap_or(bytes)) {
+        match Object::from_stored(key, revision, inner.unwrap_or(bytes)) {
             Ok(last) if inner.is_some() => Value::Gone(last),
             Ok(object) => Value::Object(object),
             Err(reason) => Value::Unreadable {
@@ -44,28 +44,11 @@ impl Value {
     }
 }
 
-fn object(key: &Key, revision: u64, bytes: &[u8]) -> Result<Arc<Object>, String> {
-    let mut object: Object = serde_json::from_slice(bytes).map_err(|e| e.to_string())?;
-    if object.key() != *key {
-        return Err(format!("it calls itself {}", object.key()));
-    }
-    object.metadata.resource_version = Some(Revision(revision));
-    Ok(Arc::new(object))
-}
-
 /// The uid of something that is JSON, but no object.
 fn uid(bytes: &[u8]) -> String {
     let value: serde_json::Value = serde_json::from_slice(bytes).unwrap_or_default();
     let uid = value.pointer("/metadata/uid").and_then(|u| u.as_str());
     uid.unwrap_or_default().to_owned()
-}
-
-/// The error of reading what cannot be read.
-pub(crate) fn corrupt(key: &Key, reason: &str) -> StoreError {
-    StoreError::Corrupt {
-        key: key.clone(),
-        reason: format!("{reason}; delete it and create it again"),
-    }
 }
 
 /// The value of an object, which loses its old revision.
@@ -85,6 +68,7 @@ pub(crate) fn of_grave(last: &mut Object) -> Result<Vec<u8>, StoreError> {
 
 #[cfg(test)]
 mod tests {
+    use ipledger_core::store::Revision;
     use serde_json::json;
 
     use super::*;

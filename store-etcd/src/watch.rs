@@ -26,7 +26,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::event::{Before, Change, Events, Forgotten};
-use crate::failure::{Failure, unavailable};
+use crate::failure::Failure;
 use crate::keys::Range;
 use crate::kv::{self, Raw, revision};
 use crate::list::Scan;
@@ -98,7 +98,7 @@ impl Inner {
         // must be given its stream.)
         let patience = self.options.request_timeout;
         if !replays && timeout(patience, open).await.is_err() {
-            return Err(unavailable(format!(
+            return Err(StoreError::unavailable(format!(
                 "etcd has not opened a watch within {patience:?}"
             )));
         }
@@ -243,7 +243,9 @@ impl Follower {
                 });
             }
             Err(Failure::Denied(reason)) => {
-                return End::Failed(unavailable(format!("etcd refuses the watch: {reason}")));
+                return End::Failed(StoreError::unavailable(format!(
+                    "etcd refuses the watch: {reason}"
+                )));
             }
             Err(failure) => return End::Broken(format!("{failure:?}")),
         }

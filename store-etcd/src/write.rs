@@ -8,9 +8,8 @@ use ipledger_core::api::{Key, Object};
 use ipledger_core::store::rules::{self, Birth, Outcome};
 use ipledger_core::store::{Deletion, Part, Preconditions, Revision, StoreError};
 
-use crate::failure::unavailable;
 use crate::kv::{self, Raw, Swap};
-use crate::value::{self, Value, corrupt};
+use crate::value::{self, Value};
 use crate::{Inner, Server};
 
 /// How often a swap is tried that only other writers can make fail. Each time one of them has
@@ -33,12 +32,6 @@ struct New {
     key: Key,
     object: Object,
     bytes: Vec<u8>,
-}
-
-/// The object as a write has left it.
-enum Done {
-    There(Object),
-    Gone(Object),
 }
 
 impl Inner {
@@ -165,12 +158,10 @@ impl Inner {
                 Outcome::Write(next) => Decision::Store(next),
                 Outcome::Remove(last) => Decision::Bury(last),
             }),
-            Value::Unreadable { reason, .. } => Err(corrupt(&key, reason)),
-            Value::Gone(_) => Err(not_found(&key)),
+            Value::Unreadable { reason, .. } => Err(StoreError::corrupt(&key, reason)),
+            Value::Gone(_) => Err(StoreError::not_found(&key)),
         };
-        match self.decide_and_swap(&key, decide).await? {
-            Done::There(object) | Done::Gone(object) => Ok(object),
-        }
+        self.decide_and_swap(&key, decide).await
     }
 
     pub(crate) async fn delete(
@@ -190,12 +181,9 @@ impl Inner {
                 rules::check_preconditions(key, uid, at, preconditions)?;
                 Ok(Decision::Bury(rules::remains(key, uid)))
             }
-            Value::Gone(_) => Err(not_found(key)),
+            Value::Gone(_) => Err(StoreError::not_found(key)),
         };
-        Ok(match self.decide_and_swap(key, decide).await? {
-            Done::There(object) => Deletion::Finalizing(object),
-            Done::Gone(object) => Deletion::Gone(object),
-        })
+        self.decide_and_swap(key, decide).await.map(Deletion::of)
     }
 
     /// Decides on what stands under the key and does it, again and again until nobody comes between.
@@ -203,7 +191,7 @@ impl Inner {
         self: &Arc<Self>,
         key: &Key,
         decide: impl Fn(&Value, u64) -> Result<Decision, StoreError> + Send,
-    ) -> Result<Done, StoreError> {
+    ) -> Result<Object, StoreError> {
         let mut raw = match self.decide_on_recent(key, &decide) {
             Some((revision, decision)) => match self.act(key, revision, decision).await? {
                 Ok(done) => return Ok(done),
@@ -212,7 +200,7 @@ impl Inner {
             None => self.read(key).await?,
         };
         for _ in 0..TRIES {
-            let found = raw.ok_or_else(|| not_found(key))?;
+            let found = raw.ok_or_else(|| StoreError::not_found(key))?;
             let value = Value::read(key, found.revision, &found.value);
             let decision = decide(&value, found.revision)?;
             raw = match self.act(key, found.revision, decision).await? {
@@ -244,9 +232,9 @@ impl Inner {
         key: &Key,
         expected: u64,
         decision: Decision,
-    ) -> Result<Result<Done, Option<Raw>>, StoreError> {
+    ) -> Result<Result<Object, Option<Raw>>, StoreError> {
         let (object, bytes, is_grave) = match decision {
-            Decision::Keep(object) => return Ok(Ok(Done::There(object))),
+            Decision::Keep(object) => return Ok(Ok(object)),
             Decision::Store(mut next) => {
                 let bytes = value::of_object(&mut next, self.options.max_object_bytes)?;
                 (next, bytes, false)
@@ -265,13 +253,11 @@ impl Inner {
             Swap::Lost(raw) => return Ok(Err(raw)),
         };
         let object = at(object, revision);
-        Ok(Ok(if is_grave {
-            self.clear_away(self.keys.of(key), revision);
-            Done::Gone(object)
-        } else {
-            self.recent.put(&Arc::new(object.clone()), bytes.len());
-            Done::There(object)
-        }))
+        match is_grave {
+            true => self.clear_away(self.keys.of(key), revision),
+            false => self.recent.put(&Arc::new(object.clone()), bytes.len()),
+        }
+        Ok(Ok(object))
     }
 
     async fn read(&self, key: &Key) -> Result<Option<Raw>, StoreError> {
@@ -300,12 +286,8 @@ impl Inner {
     }
 }
 
-pub(crate) fn not_found(key: &Key) -> StoreError {
-    StoreError::NotFound { key: key.clone() }
-}
-
 fn contended(key: &Key) -> StoreError {
-    unavailable(format!(
+    StoreError::unavailable(format!(
         "{key} was changed by others at each of {TRIES} tries"
     ))
 }

@@ -18,35 +18,27 @@ pub(crate) enum Failure {
 
 /// The server's own words: `meta/v1` `Status`.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
 pub(crate) struct Status {
-    #[serde(default)]
     pub(crate) code: u16,
-    #[serde(default)]
     pub(crate) reason: String,
-    #[serde(default)]
     pub(crate) message: String,
-    #[serde(default)]
     pub(crate) details: Option<Box<Details>>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(default, rename_all = "camelCase")]
 pub(crate) struct Details {
-    #[serde(default)]
     name: String,
-    #[serde(default)]
     kind: String,
-    #[serde(default)]
     causes: Vec<Cause>,
-    #[serde(default)]
     pub(crate) retry_after_seconds: u64,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
 struct Cause {
-    #[serde(default)]
     field: String,
-    #[serde(default)]
     message: String,
 }
 
@@ -120,7 +112,7 @@ impl Failure {
     pub(crate) fn of_read(self, key: &Key) -> StoreError {
         let status = match self {
             Failure::NotDone(reason) | Failure::Unknown(reason) => {
-                return unavailable(format!("the API server: {reason}"));
+                return StoreError::unavailable(format!("the API server: {reason}"));
             }
             Failure::Refused(status) => status,
         };
@@ -130,10 +122,7 @@ impl Failure {
             400 => StoreError::BadRequest {
                 reason: status.message,
             },
-            403 => StoreError::Forbidden {
-                key,
-                reason: status.message,
-            },
+            403 => StoreError::forbidden(&key, status.message),
             404 if is_namespace(&status) => StoreError::Invalid {
                 key,
                 errors: vec![FieldError::new("metadata.namespace", status.message)],
@@ -177,19 +166,11 @@ fn not_served(kind: Kind, message: &str) -> StoreError {
         true => "the software that brings them",
         false => "the CRDs of ipledger",
     };
-    unavailable(format!(
+    StoreError::unavailable(format!(
         "the API server does not serve {}.{} ({message}); install {missing}",
         kind.plural(),
         kind.group()
     ))
-}
-
-pub(crate) fn unavailable(reason: String) -> StoreError {
-    StoreError::Unavailable { reason }
-}
-
-pub(crate) fn not_found(key: &Key) -> StoreError {
-    StoreError::NotFound { key: key.clone() }
 }
 
 #[cfg(test)]

@@ -54,7 +54,6 @@ use ipledger_core::store::{
 use tokio::sync::watch::Sender;
 
 use crate::call::Caller;
-use crate::failure::unavailable;
 
 pub use lease::LeaseOptions;
 pub use options::{Cluster, OpenError, Options};
@@ -165,7 +164,7 @@ impl KubeStore {
 
     fn check_open(&self) -> Result<(), StoreError> {
         if *self.inner.closed.borrow() {
-            return Err(unavailable("the store is closed".to_owned()));
+            return Err(StoreError::unavailable("the store is closed".to_owned()));
         }
         Ok(())
     }

@@ -20,7 +20,7 @@ use serde_json::Value;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::failure::{Failure, Status, unavailable};
+use crate::failure::{Failure, Status};
 use crate::health::Right;
 use crate::lines::Lines;
 use crate::list::is_lacking;
@@ -70,11 +70,7 @@ impl Inner {
             WatchFrom::After(at) => {
                 let last = self.committed(kind).await?;
                 // The server would leave out what comes until then.
-                if at > last {
-                    return Err(unavailable(format!(
-                        "revision {at} is not reached yet; the last is {last}"
-                    )));
-                }
+                at.check_reached(last.0)?;
                 follower.position = at;
                 follower.sync_at = Some(last);
                 opened = match follower.open().await {
@@ -201,7 +197,8 @@ impl Follower {
             }
             for error in page.corrupt {
                 if let StoreError::Corrupt { key, reason } = error {
-                    self.send(unreadable(key, revision, reason)).await?;
+                    self.send(WatchEvent::unreadable(&key, revision, &reason))
+                        .await?;
                 }
             }
             let Some(token) = page.continue_token else {
@@ -353,7 +350,9 @@ impl Follower {
         let event = match wire::read(self.kind, value) {
             Ok(object) if deleted => WatchEvent::Deleted(Arc::new(object)),
             Ok(object) => WatchEvent::Applied(Arc::new(object)),
-            Err(StoreError::Corrupt { key, reason }) => unreadable(key, revision, reason),
+            Err(StoreError::Corrupt { key, reason }) => {
+                WatchEvent::unreadable(&key, revision, &reason)
+            }
             Err(e) => return Err(End::Failed(e)),
         };
         self.send(event).await?;
@@ -400,14 +399,6 @@ fn of_error(kind: Kind, object: Value) -> End {
     match Failure::of_answer(status) {
         Failure::NotDone(reason) | Failure::Unknown(reason) => End::Broken(reason),
         failure => End::Failed(failure.of_read(&of_kind(kind))),
-    }
-}
-
-fn unreadable(key: Key, revision: Revision, reason: String) -> WatchEvent {
-    WatchEvent::Unreadable {
-        key,
-        revision,
-        reason,
     }
 }
 

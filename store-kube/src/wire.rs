@@ -34,12 +34,8 @@ pub(crate) fn read(kind: Kind, mut value: Value) -> Result<Object, StoreError> {
 
 /// The key of what may not be readable.
 pub(crate) fn key_of(kind: Kind, value: &Value) -> Key {
-    let text = |field: &str| value["metadata"][field].as_str().unwrap_or("").to_owned();
-    Key {
-        kind,
-        namespace: text("namespace"),
-        name: text("name"),
-    }
+    let text = |field: &str| value["metadata"][field].as_str().unwrap_or("");
+    Key::new(kind, text("namespace"), text("name"))
 }
 
 /// The revision of an object or a list.

@@ -12,7 +12,7 @@ use ipledger_core::store::rules::{self, Birth};
 use ipledger_core::store::{Deletion, Part, Preconditions, ReadAt, Revision, StoreError};
 use serde_json::{Value, json};
 
-use crate::failure::{Failure, Status, not_found, unavailable};
+use crate::failure::{Failure, Status};
 use crate::path::{self, Query};
 use crate::{Inner, wire};
 
@@ -23,7 +23,7 @@ const TRIES: usize = 32;
 
 impl Inner {
     pub(crate) async fn get(&self, key: &Key, at: ReadAt) -> Result<Object, StoreError> {
-        let mut query = Query::new(path::of_object(key).ok_or_else(|| not_found(key))?);
+        let mut query = Query::new(path::of_object(key).ok_or_else(|| StoreError::not_found(key))?);
         if let ReadAt::NotOlderThan(revision) = at
             && revision.0 > 0
         {
@@ -60,7 +60,7 @@ impl Inner {
                     }
                 }
                 Err(Failure::Refused(status)) if status.code == 409 => {
-                    return Err(unavailable(status.message));
+                    return Err(StoreError::unavailable(status.message));
                 }
                 Err(failure) => return Err(failure.of_write(&key)),
             }
@@ -70,7 +70,7 @@ impl Inner {
 
     pub(crate) async fn update(&self, object: Object, part: Part) -> Result<Object, StoreError> {
         let key = object.key();
-        let path = path::of_object(&key).ok_or_else(|| not_found(&key))?;
+        let path = path::of_object(&key).ok_or_else(|| StoreError::not_found(&key))?;
         let Some(seen) = object.revision().filter(|r| r.0 > 0) else {
             return Err(self.explained(object, part, None).await);
         };
@@ -106,7 +106,7 @@ impl Inner {
         key: &Key,
         preconditions: &Preconditions,
     ) -> Result<Deletion, StoreError> {
-        let path = path::of_object(key).ok_or_else(|| not_found(key))?;
+        let path = path::of_object(key).ok_or_else(|| StoreError::not_found(key))?;
         for _ in 0..TRIES {
             let current = self.get(key, ReadAt::Latest).await?;
             let (uid, seen) = (
@@ -232,7 +232,7 @@ fn written(key: &Key, value: Value) -> Result<Object, StoreError> {
 }
 
 fn busy(key: &Key) -> StoreError {
-    unavailable(format!("others have changed {key} {TRIES} times meanwhile"))
+    StoreError::unavailable(format!("others have changed {key} {TRIES} times meanwhile"))
 }
 
 fn bytes(value: &Value) -> Vec<u8> {

@@ -10,7 +10,7 @@
 //! # Assumptions
 //! * The clock is not set back between two restores of one backup.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -19,7 +19,7 @@ use sqlx::sqlite::SqliteConnection;
 use sqlx::{ConnectOptions as _, Connection as _, Row as _};
 
 use crate::error::Fault;
-use crate::open::{self, OpenError};
+use crate::open::{self, OpenError, with_suffix};
 use crate::options::Options;
 use crate::readers::connect_options;
 use crate::session::run;
@@ -79,6 +79,21 @@ pub enum CopyError {
         /// What happened.
         reason: String,
     },
+}
+
+impl CopyError {
+    /// What it means that the file `to` cannot be made or written.
+    pub fn of_target(to: &Path, error: &std::io::Error) -> CopyError {
+        let path = to.to_owned();
+        match error.kind() {
+            ErrorKind::AlreadyExists => CopyError::Exists { path },
+            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => CopyError::Full { path },
+            _ => CopyError::Target {
+                path,
+                reason: error.to_string(),
+            },
+        }
+    }
 }
 
 /// Copies the ledger in `from`, which may be in use, to the new file `to`.
@@ -219,19 +234,12 @@ impl Partial {
     /// An empty file beside `to`, for this user only. SQLite fills it.
     fn create(to: &Path) -> Result<Partial, CopyError> {
         // An absolute path has no special meaning to SQLite, whatever its name.
-        let to = std::path::absolute(to).map_err(|e| io_error(to, &e))?;
+        let to = std::path::absolute(to).map_err(|e| CopyError::of_target(to, &e))?;
         let suffix = format!(".partial-{}", uuid::Uuid::new_v4());
         let partial = Partial(with_suffix(&to, &suffix));
-        let mut options = OpenOptions::new();
-        options.write(true).create_new(true);
-        #[cfg(unix)]
-        {
-            use std::os::unix::fs::OpenOptionsExt as _;
-            options.mode(0o600);
-        }
-        match options.open(&partial.0) {
-            Ok(_) => Ok(partial),
-            Err(e) => Err(io_error(&to, &e)),
+        match open::create(&partial.0) {
+            Ok(()) => Ok(partial),
+            Err(e) => Err(CopyError::of_target(&to, &e)),
         }
     }
 
@@ -240,7 +248,7 @@ impl Partial {
         let path = to.to_owned();
         let published = tokio::task::spawn_blocking(move || self.link(&path)).await;
         let published = published.unwrap_or_else(|e| Err(std::io::Error::other(e)));
-        published.map_err(|e| io_error(to, &e))
+        published.map_err(|e| CopyError::of_target(to, &e))
     }
 
     fn link(&self, to: &Path) -> std::io::Result<()> {
@@ -257,18 +265,6 @@ impl Partial {
     }
 }
 
-fn io_error(to: &Path, error: &std::io::Error) -> CopyError {
-    let path = to.to_owned();
-    match error.kind() {
-        ErrorKind::AlreadyExists => CopyError::Exists { path },
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => CopyError::Full { path },
-        _ => CopyError::Target {
-            path,
-            reason: error.to_string(),
-        },
-    }
-}
-
 impl Drop for Partial {
     fn drop(&mut self) {
         // Its other name, if it was published, stays.
@@ -280,9 +276,3 @@ impl Drop for Partial {
 
 /// The database, and the logs that SQLite may put beside it.
 const FILES: [&str; 3] = ["", "-wal", "-journal"];
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut path = path.as_os_str().to_owned();
-    path.push(suffix);
-    path.into()
-}

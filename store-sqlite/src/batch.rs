@@ -8,7 +8,7 @@ use ipledger_core::api::{Key, Object, Timestamp};
 use ipledger_core::store::rules::{self, Birth, Outcome};
 use ipledger_core::store::{Part, Preconditions, Revision, StoreError};
 
-use crate::event::{self, Event, Op, State};
+use crate::event::{Event, Op, State};
 
 /// A write that a caller asks for.
 #[derive(Debug)]
@@ -25,14 +25,6 @@ impl Request {
             Request::Delete(key, _) => key.clone(),
         }
     }
-}
-
-/// The answer to a write that was not refused.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Done {
-    pub(crate) object: Object,
-    /// Whether the object is gone.
-    pub(crate) gone: bool,
 }
 
 /// What the rules need from outside.
@@ -108,7 +100,7 @@ impl Batch {
     /// A batch that begins at a revision, with those of its objects that exist.
     pub(crate) fn new(revision: u64, rows: Vec<Row>) -> Batch {
         let slots = rows.into_iter().map(|row| {
-            let object = event::decode(&row.key, row.revision, &row.body);
+            let object = Object::from_stored(&row.key, row.revision, &row.body);
             let current = Current {
                 uid: row.uid,
                 revision: row.revision,
@@ -137,7 +129,7 @@ impl Batch {
         &mut self,
         request: Request,
         around: &Surroundings<'_>,
-    ) -> Result<Done, StoreError> {
+    ) -> Result<Object, StoreError> {
         let key = request.key();
         let current = self.slots.get(&key).and_then(|slot| slot.current.clone());
         match request {
@@ -159,13 +151,13 @@ impl Batch {
                 }
             }
             Request::Update(object, part) => {
-                let current = current.ok_or_else(|| StoreError::NotFound { key: key.clone() })?;
+                let current = current.ok_or_else(|| StoreError::not_found(&key))?;
                 let old = current
                     .object
                     .as_ref()
-                    .map_err(|e| event::corrupt(&key, e))?;
+                    .map_err(|e| StoreError::corrupt(&key, e))?;
                 match rules::update(old, object, part)? {
-                    Outcome::Unchanged => Ok(kept(old)),
+                    Outcome::Unchanged => Ok(Object::clone(old)),
                     Outcome::Write(next) => {
                         let body = rules::check_size(&next, around.max_object_bytes)?;
                         Ok(self.put(key, next, text(body), Some(current)))
@@ -174,7 +166,7 @@ impl Batch {
                 }
             }
             Request::Delete(_, preconditions) => {
-                let current = current.ok_or_else(|| StoreError::NotFound { key: key.clone() })?;
+                let current = current.ok_or_else(|| StoreError::not_found(&key))?;
                 let Ok(old) = &current.object else {
                     let revision = Some(Revision(current.revision));
                     rules::check_preconditions(&key, &current.uid, revision, &preconditions)?;
@@ -182,7 +174,7 @@ impl Batch {
                     return self.remove(key, last, current);
                 };
                 match rules::delete(old, &preconditions, around.now)? {
-                    Outcome::Unchanged => Ok(kept(old)),
+                    Outcome::Unchanged => Ok(Object::clone(old)),
                     // Not measured: an object at the limit must be deletable.
                     Outcome::Write(marked) => {
                         let body = rules::check_size(&marked, usize::MAX)?;
@@ -200,7 +192,7 @@ impl Batch {
         mut object: Object,
         body: Arc<str>,
         before: Option<Current>,
-    ) -> Done {
+    ) -> Object {
         self.revision += 1;
         object.metadata.resource_version = Some(Revision(self.revision));
         let after = Arc::new(object.clone());
@@ -224,13 +216,15 @@ impl Batch {
             before,
             after,
         });
-        Done {
-            object,
-            gone: false,
-        }
+        object
     }
 
-    fn remove(&mut self, key: Key, mut last: Object, before: Current) -> Result<Done, StoreError> {
+    fn remove(
+        &mut self,
+        key: Key,
+        mut last: Object,
+        before: Current,
+    ) -> Result<Object, StoreError> {
         let body = text(rules::check_size(&last, usize::MAX)?);
         self.revision += 1;
         last.metadata.resource_version = Some(Revision(self.revision));
@@ -245,10 +239,7 @@ impl Batch {
             before: Some(before),
             after: Arc::new(last.clone()),
         });
-        Ok(Done {
-            object: last,
-            gone: true,
-        })
+        Ok(last)
     }
 
     /// The objects that the batch leaves in another state than it found them in.
@@ -264,13 +255,6 @@ impl Batch {
     }
 }
 
-fn kept(object: &Arc<Object>) -> Done {
-    Done {
-        object: Object::clone(object),
-        gone: false,
-    }
-}
-
 /// JSON is UTF-8, so nothing is lost.
 fn text(body: Vec<u8>) -> Arc<str> {
     String::from_utf8_lossy(&body).into()
@@ -278,6 +262,7 @@ fn text(body: Vec<u8>) -> Arc<str> {
 
 #[cfg(test)]
 mod tests {
+    use ipledger_core::store::Deletion;
     use ipledger_core::store::Preconditions;
     use serde_json::{Map, json};
 
@@ -289,7 +274,7 @@ mod tests {
         object
     }
 
-    fn apply(batch: &mut Batch, request: Request) -> Result<Done, StoreError> {
+    fn apply(batch: &mut Batch, request: Request) -> Result<Object, StoreError> {
         let around = Surroundings {
             now: Timestamp::from_unix(1),
             max_object_bytes: 1_000,
@@ -315,9 +300,7 @@ mod tests {
     #[test]
     fn a_write_sees_what_the_one_before_it_left() {
         let mut batch = Batch::new(7, Vec::new());
-        let created = apply(&mut batch, Request::Create(object(1)))
-            .unwrap()
-            .object;
+        let created = apply(&mut batch, Request::Create(object(1))).unwrap();
         assert!(apply(&mut batch, Request::Create(object(2))).is_err());
         let mut next = object(2);
         next.metadata = created.metadata.clone();
@@ -335,7 +318,8 @@ mod tests {
     fn what_comes_and_goes_within_a_batch_leaves_only_its_events() {
         let mut batch = Batch::new(7, Vec::new());
         apply(&mut batch, Request::Create(object(1))).unwrap();
-        assert!(apply(&mut batch, delete()).unwrap().gone);
+        let last = apply(&mut batch, delete()).unwrap();
+        assert!(matches!(Deletion::of(last), Deletion::Gone(_)));
         assert_eq!(batch.changes.len(), 2);
         assert_eq!(batch.to_put().count(), 0);
         assert_eq!(batch.to_delete(), [0_i64; 0]);
@@ -347,7 +331,7 @@ mod tests {
         let e = apply(&mut batch, Request::Update(object(1), Part::Main)).unwrap_err();
         assert!(matches!(e, StoreError::Corrupt { .. }), "{e}");
         let gone = apply(&mut batch, delete()).unwrap();
-        assert_eq!(gone.object.metadata.uid, "old");
+        assert_eq!(gone.metadata.uid, "old");
         assert_eq!(batch.to_delete(), [5]);
         apply(&mut batch, Request::Create(object(1))).unwrap();
         assert_eq!(batch.to_delete(), [0_i64; 0], "the row is used again");

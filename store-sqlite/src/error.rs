@@ -88,9 +88,7 @@ pub(crate) fn unavailable(file: &Path, error: &sqlx::Error) -> StoreError {
              restore a backup; nothing was written ({error})"
         ),
         Fault::Other => {
-            return StoreError::Internal {
-                reason: format!("the database {path}: {error}"),
-            };
+            return StoreError::internal(format!("the database {path}: {error}"));
         }
     };
     StoreError::Unavailable { reason }
@@ -118,16 +116,7 @@ pub(crate) fn disk_advice(database: &Path) -> &'static str {
 
 /// The error of every operation after the end of the store.
 pub(crate) fn closed() -> StoreError {
-    StoreError::Unavailable {
-        reason: "the store is closed; nothing was written".to_owned(),
-    }
-}
-
-/// The error for a revision before the start of the history.
-pub(crate) fn expired(revision: u64, compacted: u64) -> StoreError {
-    StoreError::Expired {
-        reason: format!("{revision} is asked for, the history starts at {compacted}"),
-    }
+    StoreError::unavailable("the store is closed; nothing was written".to_owned())
 }
 
 #[cfg(test)]

@@ -35,12 +35,11 @@ impl Op {
 /// # Errors
 /// Why it cannot be read.
 pub(crate) fn decode(key: &Key, revision: u64, body: &[u8]) -> Result<Arc<Object>, String> {
-    let mut object: Object = serde_json::from_slice(body).map_err(|e| e.to_string())?;
-    if object.key() != *key {
-        return Err(format!("it calls itself {}", object.key()));
-    }
-    object.metadata.resource_version = Some(Revision(revision));
-    Ok(Arc::new(object))
+    Object::from_stored(key, revision, body)
+}
+
+pub(crate) fn corrupt(key: &Key, reason: &str) -> StoreError {
+    StoreError::corrupt(key, reason)
 }
 
 /// A body that is parsed when the first watch looks at it, and then for all watches.
@@ -67,7 +66,7 @@ impl State {
 
     fn get(&self, event: &Event) -> Result<&Arc<Object>, &String> {
         self.parsed
-            .get_or_init(|| decode(&event.key, event.revision, &self.raw))
+            .get_or_init(|| Object::from_stored(&event.key, event.revision, &self.raw))
             .as_ref()
     }
 }
@@ -89,13 +88,13 @@ pub(crate) struct Event {
 /// What the event is to a watch with this filter; nothing if it does not concern it. A state
 /// that cannot be read matches every selector: it may be what is looked for.
 pub(crate) fn told(filter: &Filter, event: &Event) -> Option<WatchEvent> {
-    let key = &event.key;
+    let (key, revision) = (&event.key, Revision(event.revision));
     if !filter.covers(key) {
         return None;
     }
     let after = match event.after.get(event) {
         Ok(after) => after,
-        Err(reason) => return Some(unreadable(key, event.revision, reason)),
+        Err(reason) => return Some(WatchEvent::unreadable(key, revision, reason)),
     };
     if event.op != Op::Deleted && filter.selects(after) {
         return Some(WatchEvent::Applied(after.clone()));
@@ -108,21 +107,6 @@ pub(crate) fn told(filter: &Filter, event: &Event) -> Option<WatchEvent> {
         }));
     }
     None
-}
-
-pub(crate) fn unreadable(key: &Key, revision: u64, reason: &str) -> WatchEvent {
-    WatchEvent::Unreadable {
-        key: key.clone(),
-        revision: Revision(revision),
-        reason: reason.to_owned(),
-    }
-}
-
-pub(crate) fn corrupt(key: &Key, reason: &str) -> StoreError {
-    StoreError::Corrupt {
-        key: key.clone(),
-        reason: format!("{reason}; delete it and create it again"),
-    }
 }
 
 /// An object that has left the selector: what the watch knew of it, at the revision of the event.

@@ -6,10 +6,13 @@
 
 use std::fs;
 use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use ipledger_core::store::StoreError;
+
+use crate::open::with_suffix;
 
 /// The files of an open database. They are only looked at: closing a file that was opened here
 /// would drop SQLite's locks on it.
@@ -28,9 +31,7 @@ impl Identity {
     /// The file is not there.
     pub(crate) fn of(path: &Path) -> std::io::Result<Identity> {
         let mut files = vec![(path.to_owned(), id(path)?)];
-        let mut wal = path.as_os_str().to_owned();
-        wal.push("-wal");
-        let wal = PathBuf::from(wal);
+        let wal = with_suffix(path, "-wal");
         // It stays as long as a connection is open.
         if let Ok(id) = id(&wal) {
             files.push((wal, id));
@@ -119,17 +120,8 @@ impl From<Lost> for sqlx::Error {
     }
 }
 
-#[cfg(unix)]
 fn id(path: &Path) -> std::io::Result<FileId> {
-    use std::os::unix::fs::MetadataExt as _;
-    let metadata = fs::metadata(path)?;
-    Ok((metadata.dev(), metadata.ino()))
-}
-
-/// Without numbers of files, only that one is missing is noticed.
-#[cfg(not(unix))]
-fn id(path: &Path) -> std::io::Result<FileId> {
-    fs::metadata(path).map(|_| (0, 0))
+    fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()))
 }
 
 #[cfg(test)]

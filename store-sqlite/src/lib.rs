@@ -54,7 +54,7 @@ use sqlx::ConnectOptions as _;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
-use crate::batch::{Done, Request};
+use crate::batch::Request;
 use crate::feed::Feed;
 use crate::identity::Identity;
 use crate::readers::{Readers, connect_options};
@@ -161,7 +161,7 @@ impl SqliteStore {
         }
     }
 
-    async fn write(&self, request: Request) -> Result<Done, StoreError> {
+    async fn write(&self, request: Request) -> Result<Object, StoreError> {
         let key = request.key();
         let (reply, answer) = oneshot::channel();
         let sent = self
@@ -218,11 +218,11 @@ impl Store for SqliteStore {
     }
 
     async fn create(&self, object: Object) -> Result<Object, StoreError> {
-        Ok(self.write(Request::Create(object)).await?.object)
+        self.write(Request::Create(object)).await
     }
 
     async fn update(&self, object: Object, part: Part) -> Result<Object, StoreError> {
-        Ok(self.write(Request::Update(object, part)).await?.object)
+        self.write(Request::Update(object, part)).await
     }
 
     async fn delete(
@@ -230,14 +230,8 @@ impl Store for SqliteStore {
         key: &Key,
         preconditions: &Preconditions,
     ) -> Result<Deletion, StoreError> {
-        let done = self
-            .write(Request::Delete(key.clone(), preconditions.clone()))
-            .await?;
-        Ok(if done.gone {
-            Deletion::Gone(done.object)
-        } else {
-            Deletion::Finalizing(done.object)
-        })
+        let request = Request::Delete(key.clone(), preconditions.clone());
+        self.write(request).await.map(Deletion::of)
     }
 
     async fn watch(&self, kind: Kind, options: &WatchOptions) -> Result<WatchStream, StoreError> {

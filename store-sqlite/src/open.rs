@@ -3,7 +3,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Read as _};
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -231,8 +231,7 @@ async fn attempt(
 fn is_unfinished(path: &Path) -> bool {
     /// https://www.sqlite.org/fileformat.html, section 3.
     const MAGIC: [u8; 8] = [0xd9, 0xd5, 0x05, 0xf9, 0x20, 0xa1, 0x63, 0xd7];
-    let mut journal = path.as_os_str().to_owned();
-    journal.push("-journal");
+    let journal = with_suffix(path, "-journal");
     let mut header = [0; 20];
     let read = File::open(journal).and_then(|mut file| file.read_exact(&mut header));
     let pages_before = header.last_chunk::<4>();
@@ -310,9 +309,7 @@ fn look(path: &Path) -> Result<Content, OpenError> {
 fn left_log(path: &Path) -> Option<PathBuf> {
     // SQLite follows links to the database before it names the log.
     let path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let mut log = path.into_os_string();
-    log.push("-wal");
-    let log = PathBuf::from(log);
+    let log = with_suffix(&path, "-wal");
     std::fs::metadata(&log)
         .is_ok_and(|m| m.len() > 0)
         .then_some(log)
@@ -323,15 +320,17 @@ fn refuse_left(path: &Path, log: Option<PathBuf>) -> Result<(), OpenError> {
     log.map_or(Ok(()), |log| Err(OpenError::LeftLog { path, log }))
 }
 
-fn create(path: &Path) -> std::io::Result<()> {
+pub(crate) fn create(path: &Path) -> std::io::Result<()> {
     let mut options = OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::OpenOptionsExt as _;
-        options.mode(0o600);
-    }
+    options.write(true).create_new(true).mode(0o600);
     options.open(path).map(|_| ())
+}
+
+/// The name of a file that SQLite keeps beside the database.
+pub(crate) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut path = path.as_os_str().to_owned();
+    path.push(suffix);
+    path.into()
 }
 
 /// The schema of the file, if it is ours, of a schema that is known, and sound. On a connection that

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ipledger_core::api::Key;
+use ipledger_core::api::{Key, Object};
 use ipledger_core::store::StoreError;
 use serde_json::json;
 use sqlx::sqlite::SqliteConnection;
 use sqlx::{Error, Row as _};
 
-use crate::batch::{Batch, Change, Done, Request, Row, Surroundings};
+use crate::batch::{Batch, Change, Request, Row, Surroundings};
 use crate::options::Options;
 use crate::read::{self, Counters, kind_named, number, stored};
 use crate::schema::{self, ManyRows};
@@ -20,7 +20,7 @@ pub(crate) struct Decided {
     /// Whether it changes something.
     writes: bool,
     /// The answer, once the batch is committed.
-    pub(crate) answer: Result<Done, StoreError>,
+    pub(crate) answer: Result<Object, StoreError>,
 }
 
 impl Decided {

@@ -13,7 +13,6 @@ use serde_json::json;
 use sqlx::sqlite::{SqliteConnection, SqliteRow};
 use sqlx::{Error, Row};
 
-use crate::error::expired;
 use crate::event::{self, Event, Op, State};
 use crate::schema;
 use crate::span::{Name, Span};
@@ -40,7 +39,7 @@ impl Counters {
     /// `Expired`.
     pub(crate) fn check_kept(&self, revision: u64) -> Result<(), StoreError> {
         if revision < self.compacted {
-            return Err(expired(revision, self.compacted));
+            return Err(Revision(revision).expired(self.compacted));
         }
         Ok(())
     }
@@ -51,25 +50,9 @@ impl Counters {
     /// `Expired`.
     pub(crate) fn check_kept_of_kind(&self, revision: u64) -> Result<(), StoreError> {
         if revision < self.compacted_of_kind {
-            return Err(expired(revision, self.compacted));
+            return Err(Revision(revision).expired(self.compacted));
         }
         Ok(())
-    }
-
-    /// Whether a revision has been written.
-    ///
-    /// # Errors
-    /// `Unavailable`.
-    pub(crate) fn check_reached(&self, revision: u64) -> Result<(), StoreError> {
-        if revision <= self.revision {
-            return Ok(());
-        }
-        Err(StoreError::Unavailable {
-            reason: format!(
-                "revision {revision} is not reached yet; the last is {}",
-                self.revision
-            ),
-        })
     }
 }
 

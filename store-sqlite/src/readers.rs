@@ -88,9 +88,7 @@ impl Readers {
 }
 
 fn no_slot() -> StoreError {
-    StoreError::Internal {
-        reason: "no reading connection is free".to_owned(),
-    }
+    StoreError::internal("no reading connection is free".to_owned())
 }
 
 /// A borrowed connection.

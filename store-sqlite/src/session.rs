@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use crate::error::{Fault, codes};
 use crate::identity::Identity;
+use crate::open::with_suffix;
 use crate::options::Options;
 use crate::readers::connect_options;
 
@@ -58,11 +59,9 @@ impl Session {
         connection: SqliteConnection,
         identity: Arc<Identity>,
     ) -> Session {
-        let mut wal = path.as_os_str().to_owned();
-        wal.push("-wal");
         Session {
             path: path.to_owned(),
-            wal: wal.into(),
+            wal: with_suffix(path, "-wal"),
             options,
             connection: Some(connection),
             checkpoint_at: CHECKPOINT_BYTES,

@@ -6,7 +6,6 @@ use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::store::{ReadAt, Revision, StoreError};
 
 use crate::error::{closed, unavailable};
-use crate::event::corrupt;
 use crate::feed::Feed;
 use crate::identity::Identity;
 use crate::options::{Counters, Options};
@@ -45,9 +44,7 @@ impl Shared {
             && revision.0 > self.feed.tail()
         {
             let counters = read::counters(&mut reader, None).await;
-            counters
-                .map_err(|e| self.fail(&e))?
-                .check_reached(revision.0)?;
+            revision.check_reached(counters.map_err(|e| self.fail(&e))?.revision)?;
         }
         let stored = read::object(&mut reader, &key)
             .await
@@ -57,7 +54,7 @@ impl Shared {
         };
         let object = stored
             .object(key.kind)
-            .map_err(|reason| corrupt(&key, &reason))?;
+            .map_err(|reason| StoreError::corrupt(&key, &reason))?;
         Ok(Arc::unwrap_or_clone(object))
     }
 

@@ -16,7 +16,7 @@ use ipledger_core::store::{
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::event::{self, Event, unreadable};
+use crate::event::{self, Event};
 use crate::feed::Tail;
 use crate::read::{self, Stored};
 use crate::readers::Reader;
@@ -60,7 +60,7 @@ pub(crate) async fn open(
         WatchFrom::After(revision) => {
             let counters = read::counters(&mut reader, None).await;
             let counters = counters.map_err(|e| shared.fail(&e))?;
-            counters.check_reached(revision.0)?;
+            revision.check_reached(counters.revision)?;
             counters.check_kept(revision.0)?;
             (counters.revision, revision.0, Vec::new())
         }
@@ -255,10 +255,9 @@ fn existing(filter: &Filter, object: &Stored) -> Option<WatchEvent> {
         Ok(object) => filter
             .selects(&object)
             .then_some(WatchEvent::Applied(object)),
-        Err(reason) => Some(unreadable(
-            &object.key(filter.kind),
-            object.revision,
-            &reason,
-        )),
+        Err(reason) => {
+            let (key, revision) = (object.key(filter.kind), Revision(object.revision));
+            Some(WatchEvent::unreadable(&key, revision, &reason))
+        }
     }
 }

@@ -7,11 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use ipledger_core::api::Object;
 use ipledger_core::store::{Revision, StoreError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use crate::batch::{Done, Request};
+use crate::batch::Request;
 use crate::compact::Compactor;
 use crate::error::{Fault, disk_advice, unavailable};
 use crate::prepare::{Prepared, Statements, prepare};
@@ -30,7 +31,7 @@ const STEP_BACK: Duration = Duration::from_millis(2);
 pub(crate) type Reply<T> = oneshot::Sender<Result<T, StoreError>>;
 
 pub(crate) enum Command {
-    Write(Box<Request>, Reply<Done>),
+    Write(Box<Request>, Reply<Object>),
     /// Forget the history up to a revision.
     Compact(Revision, Reply<Revision>),
     /// Finish what came before, and end.
@@ -52,7 +53,7 @@ pub(crate) struct Writer {
 #[derive(Default)]
 struct Drained {
     requests: Vec<Request>,
-    replies: Vec<Reply<Done>>,
+    replies: Vec<Reply<Object>>,
     close: Option<Reply<()>>,
 }
 
@@ -130,7 +131,7 @@ impl Writer {
         drained
     }
 
-    async fn write(&mut self, requests: Vec<Request>, replies: Vec<Reply<Done>>) {
+    async fn write(&mut self, requests: Vec<Request>, replies: Vec<Reply<Object>>) {
         let answers = match self.transact(requests).await {
             Ok(answers) => answers,
             // The batch as a whole has failed.
@@ -149,7 +150,7 @@ impl Writer {
     async fn transact(
         &mut self,
         requests: Vec<Request>,
-    ) -> Result<Vec<Result<Done, StoreError>>, StoreError> {
+    ) -> Result<Vec<Result<Object, StoreError>>, StoreError> {
         let shared = &self.shared;
         let prepared = match self.session.begin(shared.options.busy_timeout).await {
             Ok(connection) => prepare(connection, &self.statements, &shared.options, requests)

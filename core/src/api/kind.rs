@@ -146,31 +146,28 @@ pub struct Key {
 }
 
 impl Key {
-    /// A key of a cluster-scoped kind.
-    pub fn cluster(kind: Kind, name: impl Into<String>) -> Key {
+    /// The key of an object of any kind; the namespace is empty if the kind has none.
+    pub fn new(kind: Kind, namespace: impl Into<String>, name: impl Into<String>) -> Key {
         Key {
             kind,
-            namespace: String::new(),
+            namespace: namespace.into(),
             name: name.into(),
         }
+    }
+
+    /// A key of a cluster-scoped kind.
+    pub fn cluster(kind: Kind, name: impl Into<String>) -> Key {
+        Key::new(kind, "", name)
     }
 
     /// The key of a claim.
     pub fn claim(namespace: impl Into<String>, name: impl Into<String>) -> Key {
-        Key {
-            kind: Kind::IPAddressClaim,
-            namespace: namespace.into(),
-            name: name.into(),
-        }
+        Key::new(Kind::IPAddressClaim, namespace, name)
     }
 
     /// The key of a pod.
     pub fn pod(namespace: impl Into<String>, name: impl Into<String>) -> Key {
-        Key {
-            kind: Kind::Pod,
-            namespace: namespace.into(),
-            name: name.into(),
-        }
+        Key::new(Kind::Pod, namespace, name)
     }
 
     /// The key of an address object.

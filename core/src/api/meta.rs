@@ -105,10 +105,6 @@ impl ObjectMeta {
 
     /// The key of the object of this kind that carries this metadata.
     pub fn key(&self, kind: Kind) -> super::Key {
-        super::Key {
-            kind,
-            namespace: self.namespace.clone(),
-            name: self.name.clone(),
-        }
+        super::Key::new(kind, &self.namespace, &self.name)
     }
 }

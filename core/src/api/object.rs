@@ -1,5 +1,6 @@
 use std::fmt;
 use std::marker::PhantomData;
+use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -41,6 +42,19 @@ impl Object {
     /// The revision of the last write, if a store has set one.
     pub fn revision(&self) -> Option<Revision> {
         self.metadata.resource_version
+    }
+
+    /// Reads the JSON that a database has under this key, written at this revision. Those two count, not what the JSON says.
+    ///
+    /// # Errors
+    /// Why it is no object, or another one.
+    pub fn from_stored(key: &Key, revision: u64, json: &[u8]) -> Result<Arc<Object>, String> {
+        let mut object: Object = serde_json::from_slice(json).map_err(|e| e.to_string())?;
+        if object.key() != *key {
+            return Err(format!("it calls itself {}", object.key()));
+        }
+        object.metadata.resource_version = Some(Revision(revision));
+        Ok(Arc::new(object))
     }
 
     /// The value at a path such as `status.conditions[0].type`.
@@ -206,6 +220,14 @@ pub struct Resource<S: ResourceSpec> {
 impl<S: ResourceSpec> Resource<S> {
     /// What the kind says about itself.
     pub const DEFINITION: &'static Definition = &S::DEFINITION;
+
+    /// A new object that has only its name; the namespace is empty if the kind has none.
+    pub fn named(namespace: &str, name: &str) -> Self {
+        let mut object = Self::default();
+        object.metadata.namespace = namespace.to_owned();
+        object.metadata.name = name.to_owned();
+        object
+    }
 
     /// The key of the object.
     pub fn key(&self) -> Key {

@@ -7,7 +7,7 @@ use super::held::{
 use super::{AddressView, surplus};
 use crate::api::{
     AddressPhase, ClaimPhase, ClaimRef, ConditionStatus, IPAddress, IPAddressClaim, ReclaimPolicy,
-    Timestamp, Verdict, find_condition, names, remove_condition, set_condition,
+    Timestamp, Verdict, find_condition, names,
 };
 use crate::runtime::{Need, Plan, Write};
 use names::{condition, reason};
@@ -91,21 +91,13 @@ pub(super) fn let_go(address: &IPAddress, now: Timestamp) -> Vec<Write> {
     // An address that was made by hand may have no driver that waits for the workload.
     let is_in_use = address.spec.source.is_none() && address.is_associated();
     if is_in_use || address.metadata.finalizers.len() > 1 {
-        let status = freed.status.get_or_insert_default();
-        if !status.phase.is_some_and(AddressPhase::is_sticky) {
-            status.phase = Some(AddressPhase::Pending);
-        }
+        enter(&mut freed, AddressPhase::Pending);
         let message = match is_in_use {
             true => "no claim holds it any more; it is gone once no workload uses it",
             false => "nobody holds it any more; it is gone once its finalizers are done",
         };
-        set_condition(
-            &mut status.conditions,
-            condition::BOUND,
-            Verdict::no(reason::DELETING, message),
-            address.metadata.generation,
-            now,
-        );
+        let verdict = Verdict::no(reason::DELETING, message);
+        freed.say(condition::BOUND, verdict, now);
         if freed.status != address.status {
             writes.push(Write::update_status(freed.clone()));
         }
@@ -124,16 +116,11 @@ fn settle(view: &AddressView, address: &IPAddress) -> Result<Plan, Vec<Need>> {
             return Ok(in_use(view, address, valid));
         }
         // Step 5, also the way back from Released: an admin cleared the claimRef.
-        return Ok(status(
-            view,
-            address,
-            valid,
-            AddressPhase::Available,
-            |status| {
-                remove_condition(&mut status.conditions, condition::BOUND);
-                remove_condition(&mut status.conditions, condition::RECLAIMED);
-            },
-        ));
+        let phase = AddressPhase::Available;
+        return Ok(status(view, address, valid, phase, |address| {
+            address.unsay(condition::BOUND);
+            address.unsay(condition::RECLAIMED);
+        }));
     };
     if claim_ref.uid.is_empty() {
         return pre_bound(view, address, claim_ref, valid);
@@ -173,18 +160,7 @@ fn bound(
             claim.metadata.namespace, claim.metadata.name
         );
         let verdict = Verdict::no(reason::PARKED, message);
-        let generation = address.metadata.generation;
-        return Ok(status(
-            view,
-            address,
-            valid,
-            AddressPhase::Bound,
-            |status| {
-                let all = &mut status.conditions;
-                set_condition(all, condition::BOUND, verdict, generation, view.now);
-                remove_condition(all, condition::RECLAIMED);
-            },
-        ));
+        return Ok(unbound(view, address, valid, AddressPhase::Bound, verdict));
     }
     let is_reported = reported(claim).any(|e| e.name == address.metadata.name);
     if valid && is_reported && !says_bound_to(address, &claim.metadata.uid) {
@@ -193,15 +169,8 @@ fn bound(
         mark_bound(&mut marked, claim, for_good, view.now);
         return Ok(Plan::of([Write::update_status(marked)]));
     }
-    Ok(status(
-        view,
-        address,
-        valid,
-        AddressPhase::Bound,
-        |status| {
-            remove_condition(&mut status.conditions, condition::RECLAIMED);
-        },
-    ))
+    let held = |address: &mut IPAddress| address.unsay(condition::RECLAIMED);
+    Ok(status(view, address, valid, AddressPhase::Bound, held))
 }
 
 /// Used by something outside the ledger: offered to nobody until an admin clears the mark.
@@ -210,17 +179,8 @@ fn in_use(view: &AddressView, address: &IPAddress, valid: bool) -> Plan {
         "in use by {}; clear spec.inUseBy to offer it",
         address.spec.in_use_by
     );
-    let generation = address.metadata.generation;
-    status(view, address, valid, AddressPhase::Pending, |status| {
-        set_condition(
-            &mut status.conditions,
-            condition::BOUND,
-            Verdict::no(reason::IN_USE, message),
-            generation,
-            view.now,
-        );
-        remove_condition(&mut status.conditions, condition::RECLAIMED);
-    })
+    let verdict = Verdict::no(reason::IN_USE, message);
+    unbound(view, address, valid, AddressPhase::Pending, verdict)
 }
 
 /// Named for a claim without its uid: reserved until that claim completes it (rule kept-for-a-name).
@@ -245,17 +205,7 @@ fn pre_bound(
         reason::WAITING_FOR_CLAIM,
         format!("kept for claim {}/{}", claim_ref.namespace, claim_ref.name),
     );
-    let generation = address.metadata.generation;
-    let mut plan = status(view, address, valid, AddressPhase::Pending, |status| {
-        set_condition(
-            &mut status.conditions,
-            condition::BOUND,
-            verdict,
-            generation,
-            view.now,
-        );
-        remove_condition(&mut status.conditions, condition::RECLAIMED);
-    });
+    let mut plan = unbound(view, address, valid, AddressPhase::Pending, verdict);
     plan.again_after = (!waits_for_ever).then(|| view.grace - view.waited);
     Ok(plan)
 }
@@ -274,13 +224,11 @@ fn is_reclaimed(address: &IPAddress, valid: bool) -> bool {
 }
 
 fn says_reclaimed(address: &IPAddress) -> bool {
-    find_condition(address.conditions(), condition::RECLAIMED)
-        .is_some_and(|c| c.status == ConditionStatus::True)
+    address.says(condition::RECLAIMED, ConditionStatus::True)
 }
 
 fn says_invalid(address: &IPAddress) -> bool {
-    find_condition(address.conditions(), condition::VALID)
-        .is_some_and(|c| c.status == ConditionStatus::False)
+    address.says(condition::VALID, ConditionStatus::False)
 }
 
 /// The safety net: the claim is gone without its own flow having run (address step 6).
@@ -307,7 +255,6 @@ pub(super) fn release(address: &IPAddress, now: Timestamp) -> Option<Write> {
         return None;
     }
     let mut released = address.clone();
-    let generation = address.metadata.generation;
     let held = address.spec.claim_ref.clone().unwrap_or_default();
     let message = format!(
         "claim {}/{} is gone; clear spec.claimRef to make the address available again",
@@ -317,38 +264,17 @@ pub(super) fn release(address: &IPAddress, now: Timestamp) -> Option<Write> {
     let keeps_phase = status.phase.is_some_and(AddressPhase::is_sticky);
     if keeps_phase || !is_valid(address) {
         let verdict = Verdict::yes(reason::CLAIM_GONE, message.clone());
-        set_condition(
-            &mut status.conditions,
-            condition::RECLAIMED,
-            verdict,
-            generation,
-            now,
-        );
+        released.say(condition::RECLAIMED, verdict, now);
         if !is_valid(address) {
-            if !status.phase.is_some_and(AddressPhase::is_sticky) {
-                status.phase = Some(AddressPhase::Pending);
-            }
-            let verdict = invalid(address);
-            set_condition(
-                &mut status.conditions,
-                condition::VALID,
-                verdict,
-                generation,
-                now,
-            );
+            enter(&mut released, AddressPhase::Pending);
+            released.say(condition::VALID, invalid(address), now);
         }
     } else {
         status.phase = Some(AddressPhase::Released);
-        remove_condition(&mut status.conditions, condition::RECLAIMED);
+        released.unsay(condition::RECLAIMED);
     }
     let verdict = Verdict::no(reason::CLAIM_GONE, message);
-    set_condition(
-        &mut status.conditions,
-        condition::BOUND,
-        verdict,
-        generation,
-        now,
-    );
+    released.say(condition::BOUND, verdict, now);
     Some(Write::update_status(released))
 }
 
@@ -359,29 +285,39 @@ fn status(
     address: &IPAddress,
     valid: bool,
     phase: AddressPhase,
-    edit: impl FnOnce(&mut crate::api::IPAddressStatus),
+    edit: impl FnOnce(&mut IPAddress),
 ) -> Plan {
     let mut desired = address.clone();
-    let generation = address.metadata.generation;
-    let status = desired.status.get_or_insert_default();
-    if !status.phase.is_some_and(AddressPhase::is_sticky) {
-        status.phase = Some(if valid { phase } else { AddressPhase::Pending });
-    }
-    edit(status);
-    if valid {
-        remove_condition(&mut status.conditions, condition::VALID);
-    } else {
-        let verdict = invalid(address);
-        set_condition(
-            &mut status.conditions,
-            condition::VALID,
-            verdict,
-            generation,
-            view.now,
-        );
+    let phase = if valid { phase } else { AddressPhase::Pending };
+    enter(&mut desired, phase);
+    edit(&mut desired);
+    match valid {
+        true => desired.unsay(condition::VALID),
+        false => desired.say(condition::VALID, invalid(address), view.now),
     }
     let differs = desired.status != address.status;
     Plan::of(differs.then(|| Write::update_status(desired)))
+}
+
+/// The [`status`] of an address that serves no claim and is not reclaimed; `why` becomes its condition `Bound`.
+fn unbound(
+    view: &AddressView,
+    address: &IPAddress,
+    valid: bool,
+    phase: AddressPhase,
+    why: Verdict,
+) -> Plan {
+    status(view, address, valid, phase, |address| {
+        address.say(condition::BOUND, why, view.now);
+        address.unsay(condition::RECLAIMED);
+    })
+}
+
+/// Sets the phase, unless it is one of a driver (rule phases-of-drivers).
+fn enter(address: &mut IPAddress, phase: AddressPhase) {
+    if !address.phase().is_some_and(AddressPhase::is_sticky) {
+        address.status.get_or_insert_default().phase = Some(phase);
+    }
 }
 
 fn invalid(address: &IPAddress) -> Verdict {

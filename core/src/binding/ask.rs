@@ -5,8 +5,8 @@ use super::counts::{Past, assign, is_asked_for, serves};
 use super::held::{is_bound_by_core, is_valid, says_held_for_good};
 use super::status::is_refused_for_good;
 use crate::allot::{Ask, Families};
-use crate::api::{ClaimFamily, IPAddress, IPAddressClaim};
-use crate::net::{Family, Ip};
+use crate::api::{IPAddress, IPAddressClaim};
+use crate::net::Ip;
 
 /// What the claim asks of the free addresses. `None` if it has all that it wants, was bound before, or
 /// others have to act first.
@@ -68,11 +68,7 @@ fn named(view: &ClaimView, claim: &IPAddressClaim) -> Option<(String, Ip)> {
     // An object of another name is never bound, so that its IP must not be kept for the claim.
     let ip = address.ip().filter(|_| is_valid(address))?;
     let class = &address.spec.class_name;
-    let fits = match claim.spec.family {
-        ClaimFamily::IPv4 => ip.family() == Family::V4,
-        ClaimFamily::IPv6 => ip.family() == Family::V6,
-        ClaimFamily::Dual => false,
-    };
+    let fits = claim.spec.family.families() == [ip.family()];
     let of_class = ["", class.as_str()].contains(&claim.spec.class_name.as_str());
     (fits && of_class).then(|| (class.clone(), ip))
 }

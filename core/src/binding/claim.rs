@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::class::{is_recorded, recorded_driver};
 use super::counts::{Assignment, Past, Slot, assign, reported};
 use super::held::{
-    claim_ref, holder_uid, is_given_up, is_matchable, mark_bound, says_bound_to,
-    says_held_for_good, says_unbound,
+    holder_uid, is_given_up, is_matchable, mark_bound, says_bound_to, says_held_for_good,
+    says_unbound,
 };
 use super::status::{self, Findings};
 use super::{ClaimView, Resolution, reclaim, surplus};
@@ -388,7 +388,7 @@ fn write_address(
         address.metadata.annotations.remove(names::TAKE_FROM);
     }
     if taken.matched {
-        address.spec.claim_ref = Some(claim_ref(claim));
+        address.spec.claim_ref = Some(claim.reference());
         address
             .metadata
             .annotations

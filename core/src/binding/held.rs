@@ -2,8 +2,8 @@
 //! it may serve.
 
 use crate::api::{
-    AddressPhase, ClaimRef, IPAddress, IPAddressClaim, Timestamp, Verdict, find_condition, names,
-    set_condition,
+    AddressPhase, ConditionStatus, IPAddress, IPAddressClaim, Timestamp, Verdict, find_condition,
+    names,
 };
 use crate::net::Family;
 
@@ -92,18 +92,7 @@ pub(super) fn is_let_serve(address: &IPAddress, claim_uid: &str) -> bool {
 /// Whether the address was reclaimed: its claim was proven to be gone.
 pub(super) fn is_given_up(address: &IPAddress) -> bool {
     address.phase() == Some(AddressPhase::Released)
-        || find_condition(address.conditions(), names::condition::RECLAIMED)
-            .is_some_and(|c| c.status == crate::api::ConditionStatus::True)
-}
-
-/// Names the claim as the holder.
-pub(super) fn claim_ref(claim: &IPAddressClaim) -> ClaimRef {
-    ClaimRef {
-        namespace: claim.metadata.namespace.clone(),
-        name: claim.metadata.name.clone(),
-        uid: claim.metadata.uid.clone(),
-        extra: Default::default(),
-    }
+        || address.says(names::condition::RECLAIMED, ConditionStatus::True)
 }
 
 // Class and uid stand at the end of the message, because fields of their own would be dropped by a
@@ -115,7 +104,7 @@ const UID_MARK: &str = " with uid ";
 fn said_of<'a>(address: &'a IPAddress, claim_uid: &str) -> Option<&'a str> {
     let said = find_condition(address.conditions(), names::condition::BOUND)?;
     let (claim, uid) = said.message.rsplit_once(UID_MARK)?;
-    (said.status == crate::api::ConditionStatus::True && uid == claim_uid).then_some(claim)
+    (said.status == ConditionStatus::True && uid == claim_uid).then_some(claim)
 }
 
 /// Whether the address carries the condition that the claim of this uid holds it (rule one-address-a-family).
@@ -151,8 +140,7 @@ pub(super) fn was_bound_to(address: &IPAddress, claim_uid: &str) -> bool {
 
 /// Whether the address says that nobody is bound to it.
 pub(super) fn says_unbound(address: &IPAddress) -> bool {
-    find_condition(address.conditions(), names::condition::BOUND)
-        .is_some_and(|c| c.status == crate::api::ConditionStatus::False)
+    address.says(names::condition::BOUND, ConditionStatus::False)
 }
 
 /// Whether the address says that the claim of this uid holds it for good, and not as half of a pair.
@@ -177,7 +165,6 @@ pub(super) fn mark_bound(
     for_good: bool,
     now: Timestamp,
 ) {
-    let generation = address.metadata.generation;
     let class = match claim.spec.class_name.as_str() {
         "" => &address.spec.class_name,
         class => class,
@@ -200,11 +187,5 @@ pub(super) fn mark_bound(
             claim.metadata.namespace, claim.metadata.name, claim.metadata.uid
         ),
     );
-    set_condition(
-        &mut status.conditions,
-        names::condition::BOUND,
-        verdict,
-        generation,
-        now,
-    );
+    address.say(names::condition::BOUND, verdict, now);
 }

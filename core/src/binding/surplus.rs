@@ -7,9 +7,7 @@ use super::counts::{Assignment, Past, Slot, is_asked_for};
 use super::held::{
     family, holder_uid, is_bound_by_core, is_half, is_let_serve, is_parked, is_valid, says_bound_to,
 };
-use crate::api::{
-    ClaimRef, IPAddress, IPAddressClaim, Key, Timestamp, Verdict, names, set_condition,
-};
+use crate::api::{ClaimRef, IPAddress, IPAddressClaim, Key, Timestamp, Verdict, names};
 use crate::runtime::{Event, EventKind, Need, Plan, Write};
 use names::{condition, reason};
 
@@ -140,13 +138,8 @@ fn announce(
         "claim {}/{} {cause}",
         claim.metadata.namespace, claim.metadata.name
     );
-    set_condition(
-        &mut told.status.get_or_insert_default().conditions,
-        condition::BOUND,
-        Verdict::no(reason::NOT_ASKED_FOR, message),
-        address.metadata.generation,
-        now,
-    );
+    let verdict = Verdict::no(reason::NOT_ASKED_FOR, message);
+    told.say(condition::BOUND, verdict, now);
     Write::update_status(told)
 }
 

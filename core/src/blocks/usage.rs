@@ -244,9 +244,8 @@ async fn list<S: ResourceSpec>(
     store: &dyn Store,
     invalid: &mut Vec<Problem>,
 ) -> Result<Vec<Resource<S>>, StoreError> {
-    let (mut options, mut all) = (ListOptions::default(), Vec::new());
-    loop {
-        let page = store.list(S::KIND, &options).await?;
+    let (mut pages, mut all) = (store.pages(S::KIND, ListOptions::default()), Vec::new());
+    while let Some(page) = pages.next().await? {
         for object in page.items {
             let key = object.key();
             let mut reason = (S::DEFINITION.errors)(&object)
@@ -258,9 +257,6 @@ async fn list<S: ResourceSpec>(
             }
             invalid.extend(reason.map(|reason| Problem::Invalid { key, reason }));
         }
-        options.continue_token = page.continue_token;
-        if options.continue_token.is_none() {
-            return Ok(all);
-        }
     }
+    Ok(all)
 }

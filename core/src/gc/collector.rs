@@ -1,3 +1,4 @@
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -19,7 +20,7 @@ use crate::net::Ip;
 use crate::runtime::{
     Change, Clock, Event, EventKind, EventSink, Next, Observer, Pass, Progress, Reconciler,
 };
-use crate::store::Store;
+use crate::store::{ListOptions, ReadAt, Store, StoreError, StoreExt};
 
 /// The label of a node whose blocks come from another address management, which has not finished yet.
 const MIGRATING: &str = "ipam.local.sdn.cozystack.io/migrating";
@@ -27,6 +28,9 @@ const MIGRATING: &str = "ipam.local.sdn.cozystack.io/migrating";
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often every node is looked at although nothing has changed.
 const SCAN: Duration = Duration::from_secs(300);
+
+/// Objects that are read at once.
+const PAGE: usize = 500;
 /// A host that hands over no list for so long has lost its timer.
 const SILENCE: Duration = Duration::from_secs(2 * 3_600);
 /// After some at once, records are cleaned at this pace: whoever assigns addresses meanwhile needs the store, too.
@@ -242,11 +246,28 @@ impl Collector {
     /// Addresses of pools that a pod shows although the ledger has given them to nobody, or to another pod.
     pub fn strays(&self) -> Vec<(Ip, Key)> {
         let (space, state) = (self.blocks.space(), self.state());
-        let records = state.holders.values();
-        let allocations = records.flat_map(|holder| holder.spec.allocations.values());
-        let held = allocations.flat_map(|held| held.ips.iter().map(move |ip| (*ip, held)));
-        let held: BTreeMap<Ip, _> = held.collect();
-        let is_stray = |(ip, pod): &&(Ip, Key)| match held.get(ip) {
+        let all_held = || {
+            let records = state.holders.values();
+            let allocations = records.flat_map(|holder| holder.spec.allocations.values());
+            let held = allocations.flat_map(|held| held.ips.iter().map(move |ip| (*ip, held)));
+            held.collect::<BTreeMap<Ip, _>>()
+        };
+        let elsewhere = OnceCell::new();
+        // The node of the block has nearly every address. All records are read only for one that is borrowed or stray.
+        let held = |ip: &Ip| {
+            let of = |node: &String| {
+                let mut all = state.holders.get(node)?.spec.allocations.values();
+                all.find(|held| held.ips.contains(ip))
+            };
+            let node = space.holder_of(*ip);
+            // Pods on the network of their host show addresses of no pool.
+            if node.is_none() && space.place(*ip).is_none() {
+                return None;
+            }
+            let likely = node.and_then(of);
+            likely.or_else(|| elsewhere.get_or_init(all_held).get(ip).copied())
+        };
+        let is_stray = |(ip, pod): &&(Ip, Key)| match held(ip) {
             Some(held) => held
                 .pod()
                 .is_some_and(|(namespace, name, _)| Key::pod(namespace, name) != *pod),
@@ -515,4 +536,40 @@ impl Reconciler for Collector {
         let space = self.blocks.space();
         self.state().keys(&space)
     }
+}
+
+/// The handles on a deleted node whose workloads live. It reads the store, so that any process can ask, with or without a
+/// collector.
+///
+/// # Errors
+/// Nodes, pods or virtual machines cannot be listed.
+pub async fn survivors(store: &dyn Store, node: &str) -> Result<Vec<String>, StoreError> {
+    let key = Key::cluster(Kind::IPHolder, node);
+    let holder = store.find::<IPHolderSpec>(&key, ReadAt::Latest).await?;
+    let Some(holder) = holder.filter(|holder| !holder.spec.allocations.is_empty()) else {
+        return Ok(Vec::new());
+    };
+    let workloads = read_workloads(store).await?;
+    Ok(judge::living(&holder, None, &workloads).cloned().collect())
+}
+
+/// Who lives now, read from the store.
+async fn read_workloads(store: &dyn Store) -> Result<Workloads, StoreError> {
+    let mut workloads = Workloads::default();
+    for kind in EVIDENCE {
+        let mut pages = store.pages(kind, ListOptions::paged(PAGE));
+        while let Some(page) = pages.next().await? {
+            let page = page.typed();
+            for object in page.items {
+                workloads.observe(&Change::new(object.key(), None, Some(object)));
+            }
+            for error in page.corrupt {
+                let StoreError::Corrupt { key, .. } = error else {
+                    return Err(error);
+                };
+                workloads.observe(&Change::unreadable(key));
+            }
+        }
+    }
+    Ok(workloads)
 }

@@ -2,10 +2,9 @@ use std::time::Duration;
 
 use super::patience::Node;
 use super::workloads::{Workload, Workloads};
-use crate::api::{Allocation, IPAMConfigSpec, IPHolder, IPHolderSpec, Key, Kind};
+use crate::api::{Allocation, IPAMConfigSpec, IPHolder};
 use crate::net::Ip;
 use crate::store::rules::check_name;
-use crate::store::{ReadAt, Store, StoreError, StoreExt};
 
 /// A virtual machine is away for so long when it is started again or moves.
 const VM_GRACE: Duration = Duration::from_secs(300);
@@ -89,21 +88,6 @@ pub(super) fn living<'a>(
     let live =
         all.filter(move |(_, a)| matches!(judge(holder, node, a, workloads), Verdict::Lives(_)));
     live.map(|(handle, _)| handle)
-}
-
-/// The handles on a deleted node whose workloads live. It reads the store, so that any process can ask, with or without a
-/// collector.
-///
-/// # Errors
-/// Nodes, pods or virtual machines cannot be listed.
-pub async fn survivors(store: &dyn Store, node: &str) -> Result<Vec<String>, StoreError> {
-    let key = Key::cluster(Kind::IPHolder, node);
-    let holder = store.find::<IPHolderSpec>(&key, ReadAt::Latest).await?;
-    let Some(holder) = holder.filter(|holder| !holder.spec.allocations.is_empty()) else {
-        return Ok(Vec::new());
-    };
-    let workloads = Workloads::read(store).await?;
-    Ok(living(&holder, None, &workloads).cloned().collect())
 }
 
 /// Why an allocation is no leak, for people; `None` if it is one.

@@ -17,8 +17,8 @@ mod patience;
 mod tally;
 mod workloads;
 
-pub use collector::Collector;
-pub use judge::{Rule, survivors};
+pub use collector::{Collector, survivors};
+pub use judge::Rule;
 pub use live_list::LiveList;
 pub use patience::Leak;
 pub use tally::{Tallies, Tally};

@@ -8,12 +8,9 @@ use crate::api::{
 };
 use crate::net::Ip;
 use crate::runtime::Change;
-use crate::store::{ListOptions, Store, StoreError};
 
 /// The kinds that say who lives.
 pub(super) const EVIDENCE: [Kind; 3] = [Kind::Node, Kind::Pod, Kind::VirtualMachineInstance];
-/// Objects that are read at once.
-const PAGE: usize = 500;
 
 /// Who lives, from all three sources: pods, virtual machines and the lists of hosts. Only the little is kept that says which
 /// addresses they have.
@@ -129,34 +126,6 @@ struct Network {
 }
 
 impl Workloads {
-    /// Who lives now, read from the store.
-    pub(super) async fn read(store: &dyn Store) -> Result<Workloads, StoreError> {
-        let mut workloads = Workloads::default();
-        for kind in EVIDENCE {
-            let mut options = ListOptions {
-                limit: Some(PAGE),
-                ..ListOptions::default()
-            };
-            loop {
-                let page = store.list_typed(kind, &options).await?;
-                for object in page.items {
-                    workloads.observe(&Change::new(object.key(), None, Some(object)));
-                }
-                for error in page.corrupt {
-                    let StoreError::Corrupt { key, .. } = error else {
-                        return Err(error);
-                    };
-                    workloads.observe(&Change::unreadable(key));
-                }
-                options.continue_token = page.continue_token;
-                if options.continue_token.is_none() {
-                    break;
-                }
-            }
-        }
-        Ok(workloads)
-    }
-
     /// Takes in a change of a pod, a virtual machine or a node; returns the nodes that it is or was on, and the addresses that it
     /// shows or has shown.
     pub(super) fn observe(&mut self, change: &Change) -> (BTreeSet<String>, BTreeSet<Ip>) {

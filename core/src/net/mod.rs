@@ -35,7 +35,7 @@ const SHOWN_CHARS: usize = 64;
 
 /// The caller's text as an error repeats it: errors end up in conditions and events, which must stay short whatever
 /// was typed.
-fn shown(text: &str) -> String {
+pub fn shown(text: &str) -> String {
     match text.char_indices().nth(SHOWN_CHARS) {
         Some((cut, _)) => format!("{}...", text.get(..cut).unwrap_or_default()),
         None => text.to_owned(),

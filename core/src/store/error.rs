@@ -155,6 +155,35 @@ pub enum StoreError {
 }
 
 impl StoreError {
+    /// [`NotFound`](Self::NotFound), of this key.
+    pub fn not_found(key: &Key) -> StoreError {
+        StoreError::NotFound { key: key.clone() }
+    }
+
+    /// [`Unavailable`](Self::Unavailable), for this reason.
+    pub fn unavailable(reason: String) -> StoreError {
+        StoreError::Unavailable { reason }
+    }
+
+    /// [`Internal`](Self::Internal), for this reason.
+    pub fn internal(reason: String) -> StoreError {
+        StoreError::Internal { reason }
+    }
+
+    /// [`Forbidden`](Self::Forbidden), for this reason.
+    pub fn forbidden(key: &Key, reason: impl Into<String>) -> StoreError {
+        let (key, reason) = (key.clone(), reason.into());
+        StoreError::Forbidden { key, reason }
+    }
+
+    /// [`Corrupt`](Self::Corrupt), with the advice that holds for a database of our own.
+    pub fn corrupt(key: &Key, reason: &str) -> StoreError {
+        StoreError::Corrupt {
+            key: key.clone(),
+            reason: format!("{reason}; delete it and create it again"),
+        }
+    }
+
     /// The error's name in metrics, for example `outcome_unknown`.
     pub fn code(&self) -> &'static str {
         match self {
@@ -197,8 +226,6 @@ impl StoreError {
 /// Our own types failed to read what a store delivered.
 impl From<DecodeError> for StoreError {
     fn from(e: DecodeError) -> StoreError {
-        StoreError::Internal {
-            reason: e.to_string(),
-        }
+        StoreError::internal(e.to_string())
     }
 }

@@ -1,5 +1,5 @@
-use super::{FieldSelector, LabelSelector, Revision, StoreError};
-use crate::api::{Object, Typed};
+use super::{FieldSelector, LabelSelector, Revision, Store, StoreError};
+use crate::api::{Kind, Object, Typed};
 
 /// What to list.
 #[derive(Clone, Debug, Default)]
@@ -14,6 +14,40 @@ pub struct ListOptions {
     pub limit: Option<usize>,
     /// Where the last page ended.
     pub continue_token: Option<String>,
+}
+
+impl ListOptions {
+    /// Everything, in pages of at most this many objects.
+    pub fn paged(limit: usize) -> ListOptions {
+        ListOptions {
+            limit: Some(limit),
+            ..ListOptions::default()
+        }
+    }
+}
+
+/// Reads a listing page by page; see [`StoreExt::pages`](super::StoreExt::pages).
+pub struct Pages<'a, S: ?Sized> {
+    pub(super) store: &'a S,
+    pub(super) kind: Kind,
+    /// What asks for the next page; `None` after the last one, or after an error.
+    pub(super) next: Option<ListOptions>,
+}
+
+impl<S: Store + ?Sized> Pages<'_, S> {
+    /// The next page; `None` after the last one.
+    ///
+    /// # Errors
+    /// As [`Store::list`].
+    pub async fn next(&mut self) -> Result<Option<ListPage>, StoreError> {
+        let Some(mut options) = self.next.take() else {
+            return Ok(None);
+        };
+        let page = self.store.list(self.kind, &options).await?;
+        options.continue_token.clone_from(&page.continue_token);
+        self.next = page.continue_token.is_some().then_some(options);
+        Ok(Some(page))
+    }
 }
 
 /// One page of a listing.

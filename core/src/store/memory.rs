@@ -136,18 +136,14 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn not_found(key: &Key) -> StoreError {
-    StoreError::NotFound { key: key.clone() }
-}
-
 #[async_trait]
 impl Store for MemoryStore {
     async fn get(&self, key: &Key, at: ReadAt) -> Result<Object, StoreError> {
         let state = self.lock();
         if let ReadAt::NotOlderThan(revision) = at {
-            state.check_reached(revision)?;
+            revision.check_reached(state.revision)?;
         }
-        let stored = state.objects.get(key).ok_or_else(|| not_found(key))?;
+        let stored = state.stored(key)?;
         Ok(Object::clone(stored.readable(key)?))
     }
 
@@ -177,7 +173,7 @@ impl Store for MemoryStore {
     async fn update(&self, object: Object, part: Part) -> Result<Object, StoreError> {
         let key = object.key();
         self.change(|state| {
-            let stored = state.objects.get(&key).ok_or_else(|| not_found(&key))?;
+            let stored = state.stored(&key)?;
             let current = stored.readable(&key)?;
             match rules::update(current, object, part)? {
                 Outcome::Unchanged => Ok(Object::clone(current)),
@@ -197,7 +193,7 @@ impl Store for MemoryStore {
     ) -> Result<Deletion, StoreError> {
         let now = (self.now)();
         self.change(|state| {
-            let stored = state.objects.get(key).ok_or_else(|| not_found(key))?;
+            let stored = state.stored(key)?;
             let current = match stored {
                 Stored::Object(current) => current,
                 Stored::Unreadable { uid, revision, .. } => {

@@ -29,7 +29,7 @@ use crate::api::{Key, Kind, Object, Resource, ResourceSpec, Typed};
 
 pub use error::{ErrorClass, FieldError, StoreError};
 pub use filter::Filter;
-pub use list::{ListOptions, ListPage};
+pub use list::{ListOptions, ListPage, Pages};
 pub use memory::MemoryStore;
 pub use selector::{FieldSelector, LabelSelector, SelectorError};
 pub use token::ContinueToken;
@@ -62,6 +62,16 @@ pub struct Preconditions {
     pub revision: Option<Revision>,
 }
 
+impl Preconditions {
+    /// The object with this uid, in whichever state.
+    pub fn of_uid(uid: &str) -> Preconditions {
+        Preconditions {
+            uid: Some(uid.to_owned()),
+            revision: None,
+        }
+    }
+}
+
 /// What a delete did.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Deletion {
@@ -69,6 +79,16 @@ pub enum Deletion {
     Finalizing(Object),
     /// The object is gone; its last state, with the revision of the deletion.
     Gone(Object),
+}
+
+impl Deletion {
+    /// The outcome of a deletion that has left this state: only finalizers keep an object.
+    pub fn of(last: Object) -> Deletion {
+        match last.metadata.finalizers.is_empty() {
+            true => Deletion::Gone(last),
+            false => Deletion::Finalizing(last),
+        }
+    }
 }
 
 /// What a backend really does. A test of the contract suite asserts each claim.
@@ -183,6 +203,30 @@ pub trait Store: Send + Sync + 'static {
 /// Typed conveniences over any [`Store`].
 #[async_trait]
 pub trait StoreExt: Store {
+    /// All pages of a listing, from the one that `options` ask for.
+    fn pages(&self, kind: Kind, options: ListOptions) -> Pages<'_, Self> {
+        Pages {
+            store: self,
+            kind,
+            next: Some(options),
+        }
+    }
+
+    /// Every object of a kind, read in pages of `limit`.
+    ///
+    /// # Errors
+    /// As [`Store::list`]; `Corrupt` if an object cannot be read, since it may hold anything.
+    async fn list_whole(&self, kind: Kind, limit: usize) -> Result<Vec<Object>, StoreError> {
+        let (mut pages, mut all) = (self.pages(kind, ListOptions::paged(limit)), Vec::new());
+        while let Some(page) = pages.next().await? {
+            if let Some(error) = page.corrupt.into_iter().next() {
+                return Err(error);
+            }
+            all.extend(page.items);
+        }
+        Ok(all)
+    }
+
     /// Reads one typed object; `None` if it does not exist.
     ///
     /// # Errors
@@ -204,10 +248,8 @@ pub trait StoreExt: Store {
     /// # Errors
     /// As [`Store::list`].
     async fn list_all<S: ResourceSpec>(&self) -> Result<Vec<Resource<S>>, StoreError> {
-        let mut options = ListOptions::default();
-        let mut all = Vec::new();
-        loop {
-            let page = self.list(S::KIND, &options).await?;
+        let (mut pages, mut all) = (self.pages(S::KIND, ListOptions::default()), Vec::new());
+        while let Some(page) = pages.next().await? {
             for object in page.items {
                 match Resource::try_from(object) {
                     Ok(resource) => all.push(resource),
@@ -216,11 +258,8 @@ pub trait StoreExt: Store {
                     }
                 }
             }
-            match page.continue_token {
-                Some(token) => options.continue_token = Some(token),
-                None => return Ok(all),
-            }
         }
+        Ok(all)
     }
 
     /// Creates a typed object.

@@ -91,9 +91,10 @@ pub fn create(mut object: Object, birth: Birth) -> Result<Object, StoreError> {
 pub fn update(current: &Object, new: Object, part: Part) -> Result<Outcome, StoreError> {
     let key = current.key();
     if new.key() != key {
-        return Err(StoreError::Internal {
-            reason: format!("an update of {} was compared with {key}", new.key()),
-        });
+        return Err(StoreError::internal(format!(
+            "an update of {} was compared with {key}",
+            new.key()
+        )));
     }
     check_seen(current, &new.metadata, &key)?;
     let next = match part {
@@ -198,8 +199,8 @@ pub fn already_exists(key: Key, current: &Object) -> StoreError {
 /// # Errors
 /// `TooLarge`.
 pub fn check_size(object: &Object, limit: usize) -> Result<Vec<u8>, StoreError> {
-    let bytes = serde_json::to_vec(object).map_err(|e| StoreError::Internal {
-        reason: format!("{} cannot be written as JSON: {e}", object.key()),
+    let bytes = serde_json::to_vec(object).map_err(|e| {
+        StoreError::internal(format!("{} cannot be written as JSON: {e}", object.key()))
     })?;
     if bytes.len() > limit {
         return Err(StoreError::TooLarge {

@@ -16,13 +16,9 @@ pub struct ContinueToken {
 impl ContinueToken {
     /// The token as it is given to callers.
     pub fn encode(&self) -> String {
-        let Key {
-            kind,
-            namespace,
-            name,
-        } = &self.after;
-        let revision = self.revision.to_string();
-        [VERSION, &revision, kind.plural(), namespace, name].join("_")
+        let (key, revision) = (&self.after, self.revision.to_string());
+        let kind = key.kind.plural();
+        [VERSION, &revision, kind, &key.namespace, &key.name].join("_")
     }
 
     /// Reads a token of a listing of this kind.
@@ -47,11 +43,7 @@ impl ContinueToken {
         }
         Ok(ContinueToken {
             revision,
-            after: Key {
-                kind,
-                namespace: (*namespace).to_owned(),
-                name: (*name).to_owned(),
-            },
+            after: Key::new(kind, *namespace, *name),
         })
     }
 

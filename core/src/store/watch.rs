@@ -13,6 +13,26 @@ use crate::api::{Key, Object};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Revision(pub u64);
 
+impl Revision {
+    /// Checks that a store whose last revision is `last` has come as far as this one.
+    ///
+    /// # Errors
+    /// `Unavailable` if it has not.
+    pub fn check_reached(self, last: u64) -> Result<(), StoreError> {
+        if self.0 <= last {
+            return Ok(());
+        }
+        let reason = format!("revision {self} is not reached yet; the last is {last}");
+        Err(StoreError::Unavailable { reason })
+    }
+
+    /// The error for asking for this revision when the history starts at `compacted`.
+    pub fn expired(self, compacted: u64) -> StoreError {
+        let reason = format!("{self} is asked for, the history starts at {compacted}");
+        StoreError::Expired { reason }
+    }
+}
+
 impl fmt::Display for Revision {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
@@ -113,6 +133,15 @@ pub enum WatchEvent {
 }
 
 impl WatchEvent {
+    /// The event for an object that cannot be read.
+    pub fn unreadable(key: &Key, revision: Revision, reason: &str) -> WatchEvent {
+        WatchEvent::Unreadable {
+            key: key.clone(),
+            revision,
+            reason: reason.to_owned(),
+        }
+    }
+
     /// The revision of the event.
     pub fn revision(&self) -> Revision {
         match self {

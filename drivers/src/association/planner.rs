@@ -7,7 +7,6 @@ use std::time::Duration;
 use ipledger_core::api::{
     IPAddress, IPAddressClaim, IPAddressClaimSpec, IPAddressClassSpec, IPAddressSpec, Key, Kind,
     Service, ServiceSpec, Timestamp, Verdict, WorkloadRef, find_condition, remove_condition,
-    set_condition,
 };
 use ipledger_core::net::Ip;
 use ipledger_core::runtime::{
@@ -495,13 +494,7 @@ fn withdrawing(address: &IPAddress, stage: &str, service: &Service, now: Timesta
         "Service {}/{} is no longer to have this address, and still announces it",
         service.metadata.namespace, service.metadata.name
     );
-    set_condition(
-        &mut marked.status.get_or_insert_default().conditions,
-        condition::WITHDRAWN,
-        Verdict::no(stage, message),
-        address.metadata.generation,
-        now,
-    );
+    marked.say(condition::WITHDRAWN, Verdict::no(stage, message), now);
     marked
 }
 

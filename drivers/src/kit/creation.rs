@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use ipledger_core::api::{
-    AddressSource, ClaimRef, IPAddress, IPAddressClaim, IPAddressClass, Key, Kind,
-};
+use ipledger_core::api::{AddressSource, IPAddress, IPAddressClaim, IPAddressClass, Key, Kind};
 use ipledger_core::net::Ip;
 use ipledger_core::runtime::{Next, Pass};
 use ipledger_core::store::{ErrorClass, ReadAt, Revision, StoreError, StoreExt};
@@ -44,12 +42,7 @@ impl Driver {
         address.spec.address = ip.to_string();
         address.spec.class_name = class.metadata.name.clone();
         address.spec.reclaim_policy = class.spec.reclaim_policy;
-        address.spec.claim_ref = Some(ClaimRef {
-            namespace: claim.metadata.namespace.clone(),
-            name: claim.metadata.name.clone(),
-            uid: claim.uid().to_owned(),
-            ..ClaimRef::default()
-        });
+        address.spec.claim_ref = Some(claim.reference());
         address.spec.source = Some(source.clone());
         address
     }

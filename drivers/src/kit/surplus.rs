@@ -5,8 +5,7 @@
 //! as the claim lives.
 
 use ipledger_core::api::{
-    AddressPhase, ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, Key, ObjectMeta,
-    find_condition, names,
+    AddressPhase, ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, Key, ObjectMeta, names,
 };
 use ipledger_core::binding::is_half;
 use ipledger_core::runtime::Pass;
@@ -16,7 +15,8 @@ use super::{Driver, REUSE_AFTER, Writer, covered, failed, written};
 
 /// Whether the binding core has found the claim of the address gone.
 pub(crate) fn is_released(address: &IPAddress) -> bool {
-    address.phase() == Some(AddressPhase::Released) || says(address, names::condition::RECLAIMED)
+    address.phase() == Some(AddressPhase::Released)
+        || address.says(names::condition::RECLAIMED, ConditionStatus::True)
 }
 
 /// Whether the binding core keeps the address aside, because the claim that it names has another one.
@@ -24,11 +24,6 @@ pub(crate) fn is_parked(address: &IPAddress) -> bool {
     let parked_for = address.metadata.annotation(names::PARKED_FOR);
     let claim = address.spec.claim_ref.as_ref();
     claim.is_some_and(|claim| !claim.uid.is_empty() && parked_for == Some(&claim.uid))
-}
-
-fn says(address: &IPAddress, condition: &str) -> bool {
-    find_condition(address.conditions(), condition)
-        .is_some_and(|c| c.status == ConditionStatus::True)
 }
 
 impl Driver {
@@ -71,7 +66,7 @@ fn is_in_vain(address: &IPAddress, claim: &IPAddressClaim) -> bool {
 fn without_rest(address: &IPAddress) -> Option<IPAddress> {
     let mut next = address.clone();
     let had_rest = next.metadata.annotations.remove(REUSE_AFTER).is_some();
-    (had_rest && !says(address, names::condition::BOUND)).then_some(next)
+    (had_rest && !address.says(names::condition::BOUND, ConditionStatus::True)).then_some(next)
 }
 
 impl Writer {

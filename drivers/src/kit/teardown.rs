@@ -3,10 +3,7 @@
 use std::future::Future;
 use std::time::Duration;
 
-use ipledger_core::api::{
-    IPAddress, Key, ObjectMeta, Timestamp, Verdict, find_condition, names, remove_condition,
-    set_condition,
-};
+use ipledger_core::api::{IPAddress, Key, ObjectMeta, Timestamp, Verdict, find_condition, names};
 use ipledger_core::runtime::{Next, Pass};
 use ipledger_core::store::Part;
 
@@ -101,12 +98,8 @@ impl Driver {
             Some(until) if find_condition(address.conditions(), COOLING_DOWN).is_none() => {
                 let message =
                     format!("the address is released and may be handed out again at {until}");
-                let next = telling(
-                    address,
-                    COOLING_DOWN,
-                    Verdict::yes("Released", message),
-                    now,
-                );
+                let verdict = Verdict::yes("Released", message);
+                let next = telling(address, COOLING_DOWN, verdict, now);
                 Teardown::WriteStatus(Box::new(next), Some(until.since(now)))
             }
             Some(until) => Teardown::Wait(until.since(now)),
@@ -133,11 +126,9 @@ pub fn still_used(address: &IPAddress) -> Option<Verdict> {
 /// The address with the one of our conditions that is true of it now.
 fn telling(address: &IPAddress, type_: &str, verdict: Verdict, now: Timestamp) -> IPAddress {
     let mut next = address.clone();
-    let generation = next.metadata.generation;
-    let conditions = &mut next.status.get_or_insert_default().conditions;
     let others = [COOLING_DOWN, IN_USE].into_iter().filter(|t| *t != type_);
-    others.for_each(|other| remove_condition(conditions, other));
-    set_condition(conditions, type_, verdict, generation, now);
+    others.for_each(|other| next.unsay(other));
+    next.say(type_, verdict, now);
     next
 }
 
@@ -201,6 +192,7 @@ mod tests {
     use super::*;
     use crate::range::{DRIVER, FINALIZER};
     use crate::samples::workload;
+    use ipledger_core::api::remove_condition;
 
     fn at(seconds: u64) -> Timestamp {
         Timestamp::from_unix(seconds)

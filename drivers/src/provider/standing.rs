@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ipledger_core::api::{
     AddressPhase, ConditionStatus, IPAddress, Timestamp, Verdict, find_condition, names,
-    remove_condition, set_condition,
+    remove_condition,
 };
 
 use super::{ALLOCATED, INTERFACE, Options, Reservation, condition};
@@ -161,10 +161,8 @@ pub(super) fn publish_use(address: &mut IPAddress, sighting: Option<Sighting>, n
 
 /// Sets or removes a condition.
 pub(super) fn say(address: &mut IPAddress, type_: &str, verdict: Option<Verdict>, now: Timestamp) {
-    let generation = address.metadata.generation;
     if let Some(verdict) = verdict {
-        let status = address.status.get_or_insert_default();
-        set_condition(&mut status.conditions, type_, verdict, generation, now);
+        address.say(type_, verdict, now);
     } else if let Some(status) = &mut address.status {
         remove_condition(&mut status.conditions, type_);
     }

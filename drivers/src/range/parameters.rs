@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ipledger_core::api::validate::nearest;
-use ipledger_core::net::{Family, IpRange, RangeError, RangeSet};
+use ipledger_core::net::{Family, IpRange, RangeError, RangeSet, shown};
 use serde_json::{Map, Value};
 
 use crate::association::{PARAMETER as PIN, Pin};
@@ -16,9 +16,6 @@ const KEYS: [&str; 5] = [
     "order",
     "reuseAfter",
 ];
-
-/// Longest piece of an admin's text that an error repeats, in characters.
-const SHOWN_CHARS: usize = 64;
 
 /// In which order free addresses are handed out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -198,14 +195,6 @@ fn wrong(key: impl Into<String>, value: &Value, expected: &'static str) -> Param
         key: key.into(),
         value: shown(&value.to_string()),
         expected,
-    }
-}
-
-/// The admin's text as an error repeats it: errors end up in conditions, which must stay short.
-fn shown(text: &str) -> String {
-    match text.char_indices().nth(SHOWN_CHARS) {
-        Some((cut, _)) => format!("{}...", text.get(..cut).unwrap_or_default()),
-        None => text.to_owned(),
     }
 }
 

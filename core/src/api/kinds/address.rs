@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use crate::api::schema::{LABEL, NAME, NOT_EMPTY, rule, rule_at};
 use crate::api::{
     Column, Condition, ConditionStatus, Definition, Extra, Key, Kind, Object, Resource,
-    ResourceSpec, find_condition, names, validate,
+    ResourceSpec, Timestamp, Verdict, find_condition, names, remove_condition, set_condition,
+    validate,
 };
 use crate::net::{AddressError, Ip};
 use crate::store::FieldError;
@@ -267,8 +268,23 @@ impl IPAddress {
 
     /// Whether a driver sees it on some machine, which need not be a workload of the ledger (rule used-is-not-free).
     pub fn is_seen_in_use(&self) -> bool {
-        find_condition(self.conditions(), names::condition::IN_USE)
-            .is_some_and(|said| said.status == ConditionStatus::True)
+        self.says(names::condition::IN_USE, ConditionStatus::True)
+    }
+
+    /// Whether it has a condition of this type, with this status.
+    pub fn says(&self, type_: &str, status: ConditionStatus) -> bool {
+        find_condition(self.conditions(), type_).is_some_and(|said| said.status == status)
+    }
+
+    /// Sets a condition about the present generation; see [`set_condition`].
+    pub fn say(&mut self, type_: &str, verdict: Verdict, now: Timestamp) {
+        let conditions = &mut self.status.get_or_insert_default().conditions;
+        set_condition(conditions, type_, verdict, self.metadata.generation, now);
+    }
+
+    /// Removes the condition of this type.
+    pub fn unsay(&mut self, type_: &str) {
+        remove_condition(&mut self.status.get_or_insert_default().conditions, type_);
     }
 
     /// Whether an admin keeps it for the claim that it names (rules kept-for-a-name, soft-release).

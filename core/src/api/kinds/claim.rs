@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use crate::api::schema::{NAME_OR_EMPTY, rule_at};
 use crate::api::{
-    Column, Condition, Definition, Extra, Kind, Object, Resource, ResourceSpec, names, validate,
+    ClaimRef, Column, Condition, Definition, Extra, Kind, Object, Resource, ResourceSpec, names,
+    validate,
 };
 use crate::net::Family;
 use crate::store::FieldError;
@@ -223,6 +224,22 @@ impl IPAddressClaim {
     /// The class that the claim resolved to; empty if none is recorded.
     pub fn resolved_class(&self) -> &str {
         self.status.as_ref().map_or("", |s| s.class_name.as_str())
+    }
+
+    /// What an address that is bound to this claim has as `spec.claimRef`.
+    pub fn reference(&self) -> ClaimRef {
+        ClaimRef {
+            namespace: self.metadata.namespace.clone(),
+            name: self.metadata.name.clone(),
+            uid: self.metadata.uid.clone(),
+            extra: Extra::new(),
+        }
+    }
+
+    /// The addresses that the status names as held, as text.
+    pub fn address_texts(&self) -> Vec<&str> {
+        let held = self.status.iter().flat_map(|status| &status.addresses);
+        held.map(|held| held.address.as_str()).collect()
     }
 
     /// The conditions; empty without a status.

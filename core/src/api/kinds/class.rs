@@ -99,6 +99,36 @@ pub struct FamilyCapacity {
     pub out_of_range: String,
 }
 
+impl FamilyCapacity {
+    /// What [`counts`](Self::counts) are of.
+    pub const STATES: [&str; 9] = [
+        "total",
+        "used",
+        "free",
+        "cooling",
+        "released",
+        "parked",
+        "in_use",
+        "excluded",
+        "out_of_range",
+    ];
+
+    /// Its numbers, in the order of [`STATES`](Self::STATES).
+    pub fn counts(&self) -> [&String; 9] {
+        [
+            &self.total,
+            &self.used,
+            &self.free,
+            &self.cooling,
+            &self.released,
+            &self.parked,
+            &self.in_use,
+            &self.excluded,
+            &self.out_of_range,
+        ]
+    }
+}
+
 impl ResourceSpec for IPAddressClassSpec {
     const KIND: Kind = Kind::IPAddressClass;
     const DEFINITION: Definition = Definition {

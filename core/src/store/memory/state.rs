@@ -21,6 +21,16 @@ pub(super) enum Stored {
 }
 
 impl Stored {
+    /// What a watch is told of it.
+    pub(super) fn event(&self, key: &Key) -> WatchEvent {
+        match self {
+            Stored::Object(object) => WatchEvent::Applied(object.clone()),
+            Stored::Unreadable {
+                revision, reason, ..
+            } => WatchEvent::unreadable(key, *revision, reason),
+        }
+    }
+
     pub(super) fn readable(&self, key: &Key) -> Result<&Arc<Object>, StoreError> {
         match self {
             Stored::Object(object) => Ok(object),
@@ -80,6 +90,11 @@ impl State {
     /// The revision of the last event of a kind; that of the empty store if there was none.
     pub(super) fn last_event(&self, kind: Kind) -> u64 {
         self.last_events.get(&kind).copied().unwrap_or(1)
+    }
+
+    pub(super) fn stored(&self, key: &Key) -> Result<&Stored, StoreError> {
+        let stored = self.objects.get(key);
+        stored.ok_or_else(|| StoreError::not_found(key))
     }
 
     /// Stores a new state and returns it with its revision.
@@ -167,28 +182,11 @@ impl State {
             .bookmark_older_than(self.compacted, self.revision);
     }
 
-    pub(super) fn check_reached(&self, revision: Revision) -> Result<(), StoreError> {
-        if revision.0 <= self.revision {
-            return Ok(());
-        }
-        Err(StoreError::Unavailable {
-            reason: format!(
-                "revision {revision} is not reached yet; the last is {}",
-                self.revision
-            ),
-        })
-    }
-
     fn check_kept(&self, revision: Revision) -> Result<(), StoreError> {
         if revision.0 >= self.compacted {
             return Ok(());
         }
-        Err(StoreError::Expired {
-            reason: format!(
-                "{revision} is asked for, the history starts at {}",
-                self.compacted
-            ),
-        })
+        Err(revision.expired(self.compacted))
     }
 
     /// Opens a watch and returns its number.
@@ -197,7 +195,7 @@ impl State {
         let mut backlog = match options.from {
             WatchFrom::Start => self.existing(&filter),
             WatchFrom::After(revision) => {
-                self.check_reached(revision)?;
+                revision.check_reached(self.revision)?;
                 self.check_kept(revision)?;
                 let first = self.log.partition_point(|c| c.revision <= revision);
                 self.log
@@ -213,18 +211,8 @@ impl State {
     /// What exists, in the order of its revisions, as every other part of a watch.
     fn existing(&self, filter: &Filter) -> VecDeque<WatchEvent> {
         let mut events: Vec<WatchEvent> = kind_range(&self.objects, filter.kind)
-            .filter_map(|(key, stored)| match stored {
-                Stored::Object(object) => filter
-                    .matches(stored, key)
-                    .then(|| WatchEvent::Applied(object.clone())),
-                Stored::Unreadable {
-                    revision, reason, ..
-                } => filter.matches(stored, key).then(|| WatchEvent::Unreadable {
-                    key: key.clone(),
-                    revision: *revision,
-                    reason: reason.clone(),
-                }),
-            })
+            .filter(|(key, stored)| filter.matches(stored, key))
+            .map(|(key, stored)| stored.event(key))
             .collect();
         events.sort_by_key(WatchEvent::revision);
         events.into()

@@ -25,16 +25,7 @@ impl Filter {
         let key = &change.key;
         let was = change.before.as_ref().filter(|b| self.matches(b, key));
         match &change.after {
-            After::Kept(stored) if self.matches(stored, key) => Some(match stored {
-                Stored::Object(object) => WatchEvent::Applied(object.clone()),
-                Stored::Unreadable {
-                    revision, reason, ..
-                } => WatchEvent::Unreadable {
-                    key: key.clone(),
-                    revision: *revision,
-                    reason: reason.clone(),
-                },
-            }),
+            After::Kept(stored) if self.matches(stored, key) => Some(stored.event(key)),
             After::Kept(_) => was.map(|before| left(before, change)),
             After::Gone(last) => was.map(|_| WatchEvent::Deleted(last.clone())),
         }
