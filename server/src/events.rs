@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
 use futures::FutureExt;
-use ipledger_core::api::{self, EventSpec, Involved, Key, Kind, Object, ObjectMeta, Timestamp};
+use ipledger_core::api::{self, EventSpec, Involved, Key, Kind, Object, Timestamp};
 use ipledger_core::runtime::{Event, EventKind, EventSink, LogEvents};
 use ipledger_core::store::{
     Capabilities, Deletion, ListOptions, ListPage, MemoryStore, Part, Preconditions, ReadAt,
@@ -108,11 +108,8 @@ impl Events {
         (about, &event.uid, &event.reason, &event.message).hash(&mut hasher);
         let start: String = about.name.chars().take(200).collect();
         let namespace = Some(&about.namespace).filter(|n| !n.is_empty());
-        let key = Key {
-            kind: Kind::Event,
-            namespace: namespace.map_or_else(|| OF_LEDGER.to_owned(), Clone::clone),
-            name: format!("{start}.{:x}", hasher.finish()),
-        };
+        let name = format!("{start}.{:x}", hasher.finish());
+        let key = Key::new(Kind::Event, namespace.map_or(OF_LEDGER, |n| n), name);
         let now = Some(now());
         let again = self
             .store
@@ -153,16 +150,8 @@ impl Events {
             .into_iter()
             .collect(),
         };
-        let metadata = ObjectMeta {
-            name: key.name,
-            namespace: key.namespace,
-            ..ObjectMeta::default()
-        };
-        let new = api::Event {
-            metadata,
-            spec,
-            ..api::Event::default()
-        };
+        let mut new = api::Event::named(&key.namespace, &key.name);
+        new.spec = spec;
         self.create(new.to_object()?).await.map(drop)
     }
 }

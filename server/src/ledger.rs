@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use ipledger_core::runtime::{Election, EventSink};
 use ipledger_core::store::{Store, StoreError};
-use ipledger_store_sqlite::{Options, SqliteStore};
+use ipledger_store_sqlite::{Options, SqliteStore, Stats};
 
 use crate::cli::Exit;
 
@@ -105,23 +105,6 @@ impl LedgerError {
     }
 }
 
-/// What a store has done since it was opened.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct LedgerStats {
-    /// Writes of objects that were committed.
-    pub(crate) writes: u64,
-    /// What only a file has.
-    pub(crate) file: Option<FileStats>,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct FileStats {
-    /// Transactions that carried the writes.
-    pub(crate) commits: u64,
-    /// Compactions of the history that failed.
-    pub(crate) compaction_failures: u64,
-}
-
 /// An open ledger.
 #[derive(Clone)]
 pub(crate) enum Ledger {
@@ -194,28 +177,23 @@ impl Ledger {
         }
     }
 
-    pub(crate) fn stats(&self) -> LedgerStats {
+    /// Writes of objects that were committed.
+    pub(crate) fn writes(&self) -> u64 {
         match self {
-            Ledger::File(store) => {
-                let stats = store.stats();
-                LedgerStats {
-                    writes: stats.writes,
-                    file: Some(FileStats {
-                        commits: stats.commits,
-                        compaction_failures: stats.compaction_failures,
-                    }),
-                }
-            }
+            Ledger::File(store) => store.stats().writes,
             #[cfg(feature = "etcd")]
-            Ledger::Etcd(store) => LedgerStats {
-                writes: store.writes(),
-                file: None,
-            },
+            Ledger::Etcd(store) => store.writes(),
             #[cfg(feature = "kube")]
-            Ledger::Kubernetes(store) => LedgerStats {
-                writes: store.writes(),
-                file: None,
-            },
+            Ledger::Kubernetes(store) => store.writes(),
+        }
+    }
+
+    /// What only a file counts.
+    pub(crate) fn file_stats(&self) -> Option<Stats> {
+        match self {
+            Ledger::File(store) => Some(store.stats()),
+            #[cfg(any(feature = "etcd", feature = "kube"))]
+            _ => None,
         }
     }
 

@@ -8,7 +8,7 @@ mod store;
 pub(crate) mod users;
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
+use std::fmt::{Display, Write};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use ipledger_core::api::FamilyCapacity;
@@ -230,51 +230,25 @@ impl Metrics {
     /// All series.
     pub(crate) fn text(&self) -> String {
         let mut text = String::new();
-        let stats = self.ledger.stats();
-        let mut counters = vec![
-            (
-                "ipledger_store_writes_total",
-                "Writes of objects that were committed",
-                stats.writes,
-            ),
-            (
-                "ipledger_core_writes_total",
-                "Writes of objects that the binding core made",
-                self.core_writes(),
-            ),
-        ];
-        if let Some(file) = stats.file {
-            counters.push((
-                "ipledger_store_commits_total",
-                "Transactions that carried them",
-                file.commits,
-            ));
-            counters.push((
-                "ipledger_store_compaction_failures_total",
-                "Compactions of the history that failed and are repeated",
-                file.compaction_failures,
-            ));
+        let writes = self.ledger.writes();
+        let help = "Writes of objects that were committed";
+        counter(&mut text, "ipledger_store_writes_total", help, writes);
+        let help = "Writes of objects that the binding core made";
+        let writes = self.core_writes();
+        counter(&mut text, "ipledger_core_writes_total", help, writes);
+        if let Some(file) = self.ledger.file_stats() {
+            let name = "ipledger_store_commits_total";
+            let help = "Transactions that carried them";
+            counter(&mut text, name, help, file.commits);
+            let name = "ipledger_store_compaction_failures_total";
+            let help = "Compactions of the history that failed and are repeated";
+            counter(&mut text, name, help, file.compaction_failures);
         }
-        for (name, help, value) in counters {
-            head(&mut text, name, "counter", help);
-            let _ = writeln!(text, "{name} {value}");
-        }
-        let name = "ipledger_leader";
-        head(
-            &mut text,
-            name,
-            "gauge",
-            "1 if the controllers of this server work",
-        );
-        let leads = self.at_work().role == Role::Leads;
-        let _ = writeln!(text, "{name} {}", u8::from(leads));
-        head(
-            &mut text,
-            "ipledger_ready",
-            "gauge",
-            "1 if /readyz succeeds",
-        );
-        let _ = writeln!(text, "ipledger_ready {}", u8::from(self.ready().is_ok()));
+        let leads = u8::from(self.at_work().role == Role::Leads);
+        let help = "1 if the controllers of this server work";
+        gauge(&mut text, "ipledger_leader", help, leads);
+        let ready = u8::from(self.ready().is_ok());
+        gauge(&mut text, "ipledger_ready", "1 if /readyz succeeds", ready);
         store::series(&mut text, &self.store.stats());
         let capacity = self.at_work().capacity.as_ref().map(|read| read());
         capacity::series(&mut text, &capacity.unwrap_or_default());
@@ -288,15 +262,12 @@ impl Metrics {
         }
         let controllers = self.controllers();
         for series in &CONTROLLER_SERIES {
-            head(&mut text, series.name, series.kind, series.help);
+            let name = series.name;
+            head(&mut text, name, series.kind, series.help);
             for (controller, stats) in &controllers {
                 let value = (series.value)(stats);
                 let controller = controller.replace(' ', "_");
-                let _ = writeln!(
-                    text,
-                    "{}{{controller=\"{controller}\"}} {value}",
-                    series.name
-                );
+                let _ = writeln!(text, "{name}{{controller=\"{controller}\"}} {value}");
             }
         }
         text
@@ -305,6 +276,18 @@ impl Metrics {
 
 fn head(text: &mut String, name: &str, kind: &str, help: &str) {
     let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
+}
+
+/// A counter without labels.
+fn counter(text: &mut String, name: &str, help: &str, value: u64) {
+    head(text, name, "counter", help);
+    let _ = writeln!(text, "{name} {value}");
+}
+
+/// A gauge without labels.
+fn gauge(text: &mut String, name: &str, help: &str, value: impl Display) {
+    head(text, name, "gauge", help);
+    let _ = writeln!(text, "{name} {value}");
 }
 
 #[cfg(test)]

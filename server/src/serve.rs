@@ -32,7 +32,7 @@ use crate::cli::Exit;
 use crate::clock::SystemClock;
 use crate::connections::{self, Routes, stopped};
 use crate::controllers::{self, Component, Controllers, Settings};
-use crate::events::Events;
+use crate::events::{Events, WithEvents};
 use crate::ledger::{Ledger, LedgerError, Location, default_name};
 use crate::metrics::Metrics;
 #[cfg(feature = "kube")]
@@ -263,11 +263,10 @@ impl Server {
 
     /// Writes so far.
     pub fn counts(&self) -> Counts {
-        let stats = self.ledger.stats();
         Counts {
             core: self.metrics.core_writes(),
-            file: stats.file.map(|file| FileCounts {
-                writes: stats.writes,
+            file: self.ledger.file_stats().map(|file| FileCounts {
+                writes: file.writes,
                 commits: file.commits,
             }),
         }
@@ -282,19 +281,16 @@ impl Server {
         let (ready, metrics) = (Arc::clone(&self.metrics), Arc::clone(&self.metrics));
         let at_work = Arc::clone(&self.metrics);
         let access = self.access.clone();
-        let state = ApiState::new(Arc::new(self.store.clone()))
+        let (ledger, events) = (Arc::new(self.store.clone()), Arc::clone(&self.events));
+        let mut state = ApiState::new(Arc::new(WithEvents { ledger, events }))
             .with_ready(move || ready.ready())
             .with_metrics(move || {
                 metrics.text() + &crate::metrics::users::series(access.as_deref())
             })
-            .with_collector(move || at_work.collector())
-            .with_access(self.access.clone())
-            .with_events(Arc::clone(&self.events))
             .with_stop(self.stop.subscribe());
-        let state = match blocks {
-            Some(blocks) => state.with_blocks(blocks),
-            None => state,
-        };
+        state.collector = Arc::new(move || at_work.collector());
+        state.access.clone_from(&self.access);
+        state.blocks = blocks;
         let tls = self.access.as_ref().map(|access| access.acceptor());
         let server = connections::serve(listener, routes(state).into(), tls, self.stop.subscribe());
         self.spawn("API", server.map(Ok));

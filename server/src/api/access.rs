@@ -141,7 +141,7 @@ pub(super) async fn sign_in(
         });
         response
     });
-    let failed = |e: JoinError| ApiError::new(Reason::InternalError, e.to_string()).into_response();
+    let failed = |e: JoinError| ApiError::internal(e.to_string()).into_response();
     noted.await.unwrap_or_else(failed)
 }
 
@@ -180,7 +180,7 @@ async fn identify(
         .any(|name| name.as_str().starts_with("impersonate-"))
     {
         let message = "nobody can act as somebody else here: leave the Impersonate headers out";
-        return Err(ApiError::new(Reason::Forbidden, message));
+        return Err(ApiError::forbidden(message));
     }
     let refuse = |message: &str| Err(ApiError::new(Reason::Unauthorized, message));
     let shown = match headers.get(header::AUTHORIZATION) {
@@ -241,7 +241,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Caller {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Caller, ApiError> {
         let caller = parts.extensions.get::<Caller>().cloned();
-        caller.ok_or_else(|| ApiError::new(Reason::InternalError, "nobody asked who this is"))
+        caller.ok_or_else(|| ApiError::internal("nobody asked who this is"))
     }
 }
 
@@ -258,15 +258,14 @@ pub(super) fn forbidden(caller: &Caller, act: &Act<'_>) -> ApiError {
         "{who} may not {} {what}{status}{place}; an admin of the ledger decides who may",
         act.verb.name()
     );
-    ApiError::new(Reason::Forbidden, message)
+    ApiError::forbidden(message)
 }
 
 fn managers_only(caller: &Caller) -> Result<(), ApiError> {
     match caller.bounds() {
-        Some(user) if user.role != Role::Admin => Err(ApiError::new(
-            Reason::Forbidden,
-            "only admins see and make users",
-        )),
+        Some(user) if user.role != Role::Admin => {
+            Err(ApiError::forbidden("only admins see and make users"))
+        }
         _ => Ok(()),
     }
 }
@@ -301,13 +300,13 @@ async fn create(
     }
     if !new.is_within(&caller) {
         let message = "nobody can give others more than he may do himself: a role, namespaces or classes are too many";
-        return Err(ApiError::new(Reason::Forbidden, message));
+        return Err(ApiError::forbidden(message));
     }
     let _turn = api.turns.of(Subject::Users).await;
     if caller.bounds().is_some() {
         if !new.subject.is_empty() {
             let message = "only an admin of everything says who somebody is at the OpenID issuer";
-            return Err(ApiError::new(Reason::Forbidden, message));
+            return Err(ApiError::forbidden(message));
         }
         let all = access.users.all();
         let own = all
@@ -316,7 +315,7 @@ async fn create(
         if own.filter(|user| user.is_within(&caller)).count() >= USERS_OF_AN_ADMIN {
             let message =
                 format!("there are {USERS_OF_AN_ADMIN} users already whom you manage; revoke some");
-            return Err(ApiError::new(Reason::Forbidden, message));
+            return Err(ApiError::forbidden(message));
         }
     }
     let (record, sign_in) = match access.create(&*api.store, &caller, &new).await {
@@ -326,7 +325,7 @@ async fn create(
             return Err(ApiError::new(Reason::AlreadyExists, e.to_string()));
         }
         Err(e @ NoUser::NoIssuer) => return Err(ApiError::bad_request(e.to_string())),
-        Err(e) => return Err(ApiError::new(Reason::InternalError, e.to_string())),
+        Err(e) => return Err(ApiError::internal(e.to_string())),
     };
     let revision = record.revision().unwrap_or_default();
     within(|| access.users.have_reached(revision)).await;

@@ -61,14 +61,9 @@ pub(super) fn read_object(
 ) -> Result<(Object, Warnings), ApiError> {
     let (mut object, warnings) = read_sent(body, target, validation)?;
     if target.has_schema {
-        complete(&mut object);
+        validate::apply_defaults(&mut object);
     }
     Ok((object, warnings))
-}
-
-/// Fills in the defaults.
-pub(super) fn complete(object: &mut Object) {
-    validate::apply_defaults(object);
 }
 
 /// The same without the defaults.
@@ -138,10 +133,11 @@ fn unreadable_for_clients(body: &Value, kind: Kind) -> Option<FieldError> {
         let e = serde_path_to_error::deserialize::<_, T>(body).err()?;
         Some(FieldError::new(e.path().to_string(), e.inner().to_string()))
     }
+    let at = |path: &str| path.split('.').fold(body, |at, name| &at[name]);
     // Go reads these with six decimals and no other number.
     let micro_times = |fields: [&str; 2]| {
         let is_wrong = |field: &&str| {
-            let time = field.split('.').fold(body, |at, name| &at[name]).as_str();
+            let time = at(field).as_str();
             time.is_some_and(|time| {
                 let (_, decimals) = time.split_once('.').unwrap_or_default();
                 decimals.bytes().take_while(u8::is_ascii_digit).count() != 6
@@ -157,7 +153,7 @@ fn unreadable_for_clients(body: &Value, kind: Kind) -> Option<FieldError> {
     };
     // The types here read an absent field as its default; those of Python refuse it.
     let lacks = |list: &str, fields: &[&str]| {
-        let items = list.split('.').fold(body, |at, name| &at[name]).as_array();
+        let items = at(list).as_array();
         items?.iter().enumerate().find_map(|(n, item)| {
             let field = fields.iter().find(|field| item[**field].is_null())?;
             Some(FieldError::new(

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use ipledger_core::api::{Kind, Object};
+use ipledger_core::api::{Kind, Object, validate};
 use ipledger_core::store::{Part, ReadAt, StoreError};
 use serde_json::Value;
 
@@ -14,15 +14,15 @@ use super::patch::TRIES;
 use super::query::Query;
 use super::target::{LONGEST_MANAGER, Target};
 use super::turns::Subject;
-use super::write::{WriteError, answer, store_new, write_over};
+use super::write::{answer, store_new, write_over};
 
 pub(super) async fn apply(
     api: &ApiState,
     target: &Target,
     query: &Query,
     config: &Value,
-    part: Part,
 ) -> Result<Response, ApiError> {
+    let part = target.part;
     let (validation, run) = (query.field_validation()?, query.run()?);
     if target.kind == Kind::IPHolder {
         return Err(ApiError::bad_request(
@@ -64,7 +64,7 @@ pub(super) async fn apply(
         let wanted = wanted.map_err(|conflicts| ApiError::apply_conflict(&conflicts))?;
         let mut object =
             Object::from_value(wanted).map_err(|e| ApiError::bad_request(e.to_string()))?;
-        admission::complete(&mut object);
+        validate::apply_defaults(&mut object);
         let written = match &current {
             None => {
                 target.check_creation()?;
@@ -85,12 +85,8 @@ pub(super) async fn apply(
         match written {
             Ok(stored) => return Ok(answer(StatusCode::OK, stored, warnings, run)),
             // Somebody else has written meanwhile.
-            Err(WriteError::Store(
-                StoreError::Conflict { .. } | StoreError::AlreadyExists { .. },
-            )) if config.revision().is_none() && tries < TRIES => {
-                tries += 1;
-            }
-            Err(e) => return Err(e.into()),
+            Err(e) if e.is_race && config.revision().is_none() && tries < TRIES => tries += 1,
+            Err(e) => return Err(e),
         }
     }
 }

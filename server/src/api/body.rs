@@ -276,7 +276,7 @@ async fn parsed(
         return parse(&bytes);
     }
     let parsed = tokio::task::spawn_blocking(move || parse(&bytes)).await;
-    parsed.map_err(|e| ApiError::new(Reason::InternalError, e.to_string()))?
+    parsed.map_err(|e| ApiError::internal(e.to_string()))?
 }
 
 fn json(bytes: &[u8]) -> Result<Value, ApiError> {
@@ -383,7 +383,7 @@ fn bounded(value: Value) -> Result<Value, ApiError> {
 }
 
 /// Lists and objects within each other. The parsers have bounded the recursion already.
-fn depth(value: &Value) -> usize {
+pub(super) fn depth(value: &Value) -> usize {
     match value {
         Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
         Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),

@@ -5,6 +5,7 @@ use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use ipledger_core::api::{Key, Kind};
 use ipledger_core::store::{FieldError, SelectorError, StoreError};
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::managers::Conflict;
@@ -14,7 +15,7 @@ const RETRY_AFTER: u64 = 1;
 
 /// Why a request failed, in the words of Kubernetes (which has none for a request that does not
 /// arrive: `RequestTimeout` is ours).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Reason {
     BadRequest,
     Unauthorized,
@@ -56,28 +57,6 @@ impl Reason {
             Reason::TooManyRequests => StatusCode::TOO_MANY_REQUESTS,
         }
     }
-
-    fn as_str(self) -> &'static str {
-        match self {
-            Reason::BadRequest => "BadRequest",
-            Reason::Unauthorized => "Unauthorized",
-            Reason::Forbidden => "Forbidden",
-            Reason::NotFound => "NotFound",
-            Reason::MethodNotAllowed => "MethodNotAllowed",
-            Reason::AlreadyExists => "AlreadyExists",
-            Reason::Conflict => "Conflict",
-            Reason::Expired => "Expired",
-            Reason::RequestEntityTooLarge => "RequestEntityTooLarge",
-            Reason::UnsupportedMediaType => "UnsupportedMediaType",
-            Reason::Invalid => "Invalid",
-            Reason::InternalError => "InternalError",
-            Reason::ServiceUnavailable => "ServiceUnavailable",
-            Reason::Timeout => "Timeout",
-            Reason::RequestTimeout => "RequestTimeout",
-            Reason::InsufficientStorage => "InsufficientStorage",
-            Reason::TooManyRequests => "TooManyRequests",
-        }
-    }
 }
 
 /// A refusal or failure, as it is answered.
@@ -88,6 +67,8 @@ pub(crate) struct ApiError {
     details: Map<String, Value>,
     /// Only where nothing was written: clients repeat any request that is answered with it.
     retry_after: Option<u64>,
+    /// Another writer came between the read and the write; on a newer state the write may succeed.
+    pub(super) is_race: bool,
 }
 
 impl ApiError {
@@ -97,11 +78,22 @@ impl ApiError {
             message: message.into(),
             details: Map::new(),
             retry_after: None,
+            is_race: false,
         }
     }
 
     pub(super) fn bad_request(message: impl Into<String>) -> ApiError {
         ApiError::new(Reason::BadRequest, message)
+    }
+
+    /// 403: the caller may not do this.
+    pub(super) fn forbidden(message: impl Into<String>) -> ApiError {
+        ApiError::new(Reason::Forbidden, message)
+    }
+
+    /// 500: a fault of the server.
+    pub(super) fn internal(message: impl Into<String>) -> ApiError {
+        ApiError::new(Reason::InternalError, message)
     }
 
     /// The object is refused for what its fields say.
@@ -198,7 +190,7 @@ impl ApiError {
     pub(super) fn to_status(&self) -> Value {
         let mut status = json!({
             "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
-            "message": self.message, "reason": self.reason.as_str(),
+            "message": self.message, "reason": self.reason,
             "code": self.reason.code().as_u16(),
         });
         if let (Value::Object(status), false) = (&mut status, self.details.is_empty()) {
@@ -215,7 +207,11 @@ impl From<StoreError> for ApiError {
         let about = |reason, key: &Key, message: String| {
             ApiError::new(reason, message).about(key, key.kind.plural())
         };
-        match e {
+        let is_race = matches!(
+            e,
+            StoreError::Conflict { .. } | StoreError::AlreadyExists { .. }
+        );
+        let error = match e {
             StoreError::NotFound { key } => about(
                 Reason::NotFound,
                 &key,
@@ -262,10 +258,10 @@ impl From<StoreError> for ApiError {
             }
             StoreError::OutcomeUnknown { key, .. } => about(Reason::Timeout, &key, text),
             StoreError::Corrupt { key, .. } => about(Reason::InternalError, &key, text),
-            StoreError::Internal { .. } => ApiError::new(Reason::InternalError, text),
             // `StoreError` may grow; what is not known here is never taken for a success.
-            _ => ApiError::new(Reason::InternalError, text),
-        }
+            _ => ApiError::internal(text),
+        };
+        ApiError { is_race, ..error }
     }
 }
 

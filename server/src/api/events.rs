@@ -9,7 +9,7 @@ use axum::response::Response;
 use futures::TryStreamExt;
 use serde_json::Value;
 
-use super::error::{ApiError, Reason};
+use super::error::ApiError;
 use super::query::Query;
 use super::{ApiState, body};
 
@@ -52,7 +52,7 @@ pub(super) async fn translate(
     } else {
         // Events are bounded in number and size.
         let whole = to_bytes(answer, usize::MAX).await;
-        let whole = whole.map_err(|e| ApiError::new(Reason::InternalError, e.to_string()))?;
+        let whole = whole.map_err(|e| ApiError::internal(e.to_string()))?;
         Body::from(translate_lines(whole))
     };
     Ok(Response::from_parts(parts, answer))

@@ -9,7 +9,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 
 use super::ApiState;
-use super::error::{ApiError, Reason};
+use super::error::ApiError;
 
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
@@ -22,8 +22,7 @@ pub(super) async fn keep_out(
 ) -> Result<Response, ApiError> {
     let authority = request.uri().authority().map(|a| a.as_str());
     let is_local = api.access.is_none();
-    check(authority, request.headers(), is_local)
-        .map_err(|m| ApiError::new(Reason::Forbidden, m))?;
+    check(authority, request.headers(), is_local).map_err(ApiError::forbidden)?;
     let mut response = next.run(request).await;
     let headers = response.headers_mut();
     headers.insert(

@@ -7,7 +7,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 
 use super::ApiState;
-use super::error::{ApiError, Reason};
+use super::error::ApiError;
 use crate::access::Caller;
 
 pub(super) fn router() -> Router<ApiState> {
@@ -35,7 +35,7 @@ async fn metrics(
 ) -> Result<impl IntoResponse, ApiError> {
     if caller.is_some_and(|Extension(caller)| !caller.sees_all()) {
         let message = "metrics are for those who see all namespaces: `ipledger user create NAME --role viewer --everywhere`";
-        return Err(ApiError::new(Reason::Forbidden, message));
+        return Err(ApiError::forbidden(message));
     }
     let content_type = "text/plain; version=0.0.4; charset=utf-8";
     Ok(([(header::CONTENT_TYPE, content_type)], (api.metrics)()))

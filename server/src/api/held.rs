@@ -20,7 +20,7 @@ use ipledger_core::store::{FieldError, ReadAt, Store, StoreError, StoreExt};
 use serde::Deserialize;
 
 use super::error::ApiError;
-use super::write::WriteError;
+
 use crate::access::Caller;
 
 /// Refuses to write `new` over the address `old` if that takes it from a claim that exists. One that is being
@@ -30,7 +30,7 @@ use crate::access::Caller;
 /// The caller writes with a compare-and-swap on the revision of `old`, so that the check holds for
 /// what is written. A uid that is gone never comes back: if the claim goes after the check, the worst is a
 /// refusal that would no longer be needed.
-pub(super) async fn check(store: &dyn Store, old: &Object, new: &Object) -> Result<(), WriteError> {
+pub(super) async fn check(store: &dyn Store, old: &Object, new: &Object) -> Result<(), ApiError> {
     let Some(holder) = holder(old) else {
         return Ok(());
     };
@@ -42,7 +42,7 @@ pub(super) async fn check(store: &dyn Store, old: &Object, new: &Object) -> Resu
     }
     match store.get(&holder.key(), ReadAt::Latest).await {
         Ok(claim) if claim.metadata.uid == holder.uid && !is_reclaimed(old, &claim) => {
-            Err(WriteError::Refused(refusal(old, field, &holder)))
+            Err(refusal(old, field, &holder))
         }
         Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
         Err(e) => Err(e.into()),
@@ -77,11 +77,7 @@ pub(super) async fn check_deletion(store: &dyn Store, key: &Key) -> Result<(), A
         "node {node} has addresses of it, or will give some out; it goes by itself: delete the node, or the pool, and \
          release what workloads have"
     );
-    Err(StoreError::Forbidden {
-        key: key.clone(),
-        reason,
-    }
-    .into())
+    Err(StoreError::forbidden(key, reason).into())
 }
 
 /// Leaves the records of administrators to them. A driver deletes only what a driver has made, and a binding core only what
@@ -111,11 +107,8 @@ pub(super) async fn check_deleter(
     if !is_kept {
         return Ok(());
     }
-    Err(StoreError::Forbidden {
-        key: key.clone(),
-        reason: "an administrator has recorded or retained this address, and only one deletes it"
-            .to_owned(),
-    })
+    let reason = "an administrator has recorded or retained this address, and only one deletes it";
+    Err(StoreError::forbidden(key, reason))
 }
 
 /// Whether the core has taken the address back. It says so on the address first, and then lets the claim go.
@@ -194,20 +187,12 @@ fn taken(old: &Object, new: &Object, holder: &ClaimRef) -> Option<&'static str> 
 }
 
 fn refusal(address: &Object, field: &str, holder: &ClaimRef) -> ApiError {
-    let ClaimRef {
-        namespace,
-        name,
-        uid,
-        ..
-    } = holder;
+    let (namespace, name, uid) = (&holder.namespace, &holder.name, &holder.uid);
     let reason = format!(
         "claim {namespace}/{name} holds this address, and the change of {field} would take it away; delete the \
          claim to release it, or say that you mean it with the annotation {TAKE_FROM}: {uid} in the same write"
     );
     let cause = FieldError::new(field, reason.clone());
-    let error = StoreError::Forbidden {
-        key: address.key(),
-        reason,
-    };
+    let error = StoreError::forbidden(&address.key(), reason);
     ApiError::from(error).with_causes(&[cause])
 }

@@ -1,9 +1,11 @@
 //! `/ipam/v1/history`: who had an address, one after the other.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use axum::routing::get;
 use axum::{Extension, Json, Router};
-use ipledger_core::api::{IPHistory, Key, Kind, NamespaceSpec, PastHolder};
+use ipledger_core::api::{IPHistory, Key, Kind, NamespaceSpec, PastHolder, Timestamp};
 use ipledger_core::history::{Span, spans};
 use ipledger_core::net::Ip;
 use ipledger_core::store::{ListOptions, ReadAt, StoreError, StoreExt};
@@ -31,25 +33,17 @@ async fn history(
     let ip = Ip::parse(query.text("ip").unwrap_or_default())
         .map_err(|e| ApiError::bad_request(format!("the parameter ip: {e}")))?;
     let turn = caller.long_answer().await?;
-    let mut options = ListOptions {
-        limit: Some(PAGE),
-        ..ListOptions::default()
-    };
+    let mut pages = api.store.pages(Kind::IPHistory, ListOptions::paged(PAGE));
     let mut events = Vec::new();
-    loop {
-        let page = api.store.list(Kind::IPHistory, &options).await?;
+    while let Some(page) = pages.next().await? {
         for object in &page.items {
             let piece = IPHistory::from_object(object).map_err(StoreError::from)?;
             events.extend(piece.spec.events.into_iter().filter(|event| event.ip == ip));
         }
-        options.continue_token = page.continue_token;
-        if options.continue_token.is_none() {
-            break;
-        }
     }
-    let mut holders = Vec::new();
+    let (mut holders, mut made) = (Vec::new(), BTreeMap::new());
     for span in spans(events) {
-        if is_shown(&api, &caller, &span).await? {
+        if is_shown(&api, &caller, &span, &mut made).await? {
             holders.push(report(span));
         }
     }
@@ -57,14 +51,24 @@ async fn history(
     Ok((Extension(LongAnswer::new(turn)), Json(report)))
 }
 
-async fn is_shown(api: &ApiState, caller: &Caller, span: &Span) -> Result<bool, StoreError> {
+/// Whether the caller may know of this holder. `made` remembers when each namespace was created, so that it is read once.
+async fn is_shown(
+    api: &ApiState,
+    caller: &Caller,
+    span: &Span,
+    made: &mut BTreeMap<String, Option<Timestamp>>,
+) -> Result<bool, StoreError> {
     Ok(match &span.holder {
         _ if caller.sees_all() => true,
         PastHolder::Claim(namespace, ..) if may_see_claims(caller, Some(namespace)) => {
             // An earlier namespace of this name may have been somebody else's.
-            let key = Key::cluster(Kind::Namespace, namespace);
-            let found = api.store.find::<NamespaceSpec>(&key, ReadAt::Latest);
-            let made = found.await?.and_then(|n| n.metadata.creation_timestamp);
+            if !made.contains_key(namespace) {
+                let key = Key::cluster(Kind::Namespace, namespace);
+                let found = api.store.find::<NamespaceSpec>(&key, ReadAt::Latest);
+                let created = found.await?.and_then(|n| n.metadata.creation_timestamp);
+                made.insert(namespace.clone(), created);
+            }
+            let made = made.get(namespace).copied().flatten();
             span.until
                 .is_none_or(|until| made.is_some_and(|made| made <= until))
         }

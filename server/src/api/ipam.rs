@@ -69,7 +69,7 @@ fn node(api: &ApiState, caller: &Caller, named: &str) -> Result<String, ApiError
             return Ok(own.to_owned());
         }
         let message = format!("{} may only ask for node {own}", caller.name());
-        return Err(ApiError::new(Reason::Forbidden, message));
+        return Err(ApiError::forbidden(message));
     }
     match &api.node {
         Some(own) if named.is_empty() || named == own => Ok(own.clone()),
@@ -87,17 +87,14 @@ fn own_node(caller: &Caller) -> Result<Option<&str>, ApiError> {
         "{} may not assign or release addresses of blocks",
         caller.name()
     );
-    caller
-        .node()
-        .map_err(|()| ApiError::new(Reason::Forbidden, message))
+    caller.node().map_err(|()| ApiError::forbidden(message))
 }
 
 /// Some answers name everybody.
 fn must_see_all(caller: &Caller) -> Result<(), ApiError> {
     match caller.sees_all() {
         true => Ok(()),
-        false => Err(ApiError::new(
-            Reason::Forbidden,
+        false => Err(ApiError::forbidden(
             "this is for those who see all namespaces",
         )),
     }
@@ -437,10 +434,7 @@ async fn overlaps(api: &ApiState, usage: &Usage) -> Result<Vec<String>, StoreErr
 }
 
 fn unexpected(reply: &Reply) -> ApiError {
-    ApiError::new(
-        Reason::InternalError,
-        format!("the request was answered with {reply:?}"),
-    )
+    ApiError::internal(format!("the request was answered with {reply:?}"))
 }
 
 impl From<Refused> for ApiError {

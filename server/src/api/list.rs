@@ -167,9 +167,7 @@ impl List {
                 Form::Metadata => serde_json::to_writer(&mut *to, &partial(&object.metadata)),
                 Form::Table(table) => serde_json::to_writer(&mut *to, &table.row(object)),
             };
-            written.map_err(|e| StoreError::Internal {
-                reason: e.to_string(),
-            })?;
+            written.map_err(|e| StoreError::internal(e.to_string()))?;
             self.sent += 1;
         }
         // Who asks for a page gets one page of the store, however few objects of it can be read.

@@ -62,7 +62,7 @@ mod write;
 use std::sync::Arc;
 
 use axum::extract::DefaultBodyLimit;
-use axum::routing::{MethodRouter, get};
+use axum::routing::get;
 use axum::{Extension, Router, middleware};
 use ipledger_core::api::Kind;
 use ipledger_core::blocks::Blocks;
@@ -73,7 +73,6 @@ use tokio::sync::watch as flag;
 use crate::access::Access;
 #[cfg(feature = "kube")]
 use crate::connections::Routes;
-use crate::events::{Events, WithEvents};
 
 pub(crate) use access::Peer;
 pub(crate) use managers::{LAST_APPLIED, OWN_MANAGER};
@@ -92,12 +91,12 @@ pub struct ApiState {
     ready: Arc<Ready>,
     metrics: Arc<Metrics>,
     stop: Option<flag::Receiver<bool>>,
-    blocks: Option<Arc<Blocks>>,
-    collector: Arc<AtWork>,
+    pub(crate) blocks: Option<Arc<Blocks>>,
+    pub(crate) collector: Arc<AtWork>,
     /// The only node whose blocks are assigned here.
     node: Option<String>,
     /// How it is known who asks; without it, anybody on this machine may do everything.
-    access: Option<Arc<Access>>,
+    pub(crate) access: Option<Arc<Access>>,
     /// Whether objects are pruned, defaulted and validated by the schemas of their kinds.
     schemas: bool,
     turns: Arc<turns::Turns>,
@@ -128,21 +127,6 @@ impl ApiState {
         self
     }
 
-    /// Events are kept there, and not in the ledger.
-    #[must_use]
-    pub(crate) fn with_events(mut self, events: Arc<Events>) -> ApiState {
-        let ledger = self.store;
-        self.store = Arc::new(WithEvents { ledger, events });
-        self
-    }
-
-    /// Only those who sign in are answered.
-    #[must_use]
-    pub(crate) fn with_access(mut self, access: Option<Arc<Access>>) -> ApiState {
-        self.access = access;
-        self
-    }
-
     /// `/readyz` asks this; an error is the reason why the server is not ready yet.
     #[must_use]
     pub fn with_ready(
@@ -160,23 +144,6 @@ impl ApiState {
         metrics: impl Fn() -> String + Send + Sync + 'static,
     ) -> ApiState {
         self.metrics = Arc::new(metrics);
-        self
-    }
-
-    /// What releases addresses that nobody has, if that works in this server now.
-    #[must_use]
-    pub fn with_collector(
-        mut self,
-        collector: impl Fn() -> Option<Arc<Collector>> + Send + Sync + 'static,
-    ) -> ApiState {
-        self.collector = Arc::new(collector);
-        self
-    }
-
-    /// Who assigns addresses of blocks.
-    #[must_use]
-    pub fn with_blocks(mut self, blocks: Arc<Blocks>) -> ApiState {
-        self.blocks = Some(blocks);
         self
     }
 
@@ -264,6 +231,8 @@ fn kind_router(kind: Kind, base: &str, has_status: bool) -> Router<ApiState> {
         ""
     };
     let collection = format!("{base}{scope}/{plural}");
+    let part = get(read::object).put(write::replace).patch(patch::patch);
+    let object = part.clone().delete(write::delete);
     let mut router = Router::new()
         .route(
             &collection,
@@ -271,25 +240,12 @@ fn kind_router(kind: Kind, base: &str, has_status: bool) -> Router<ApiState> {
                 .post(write::create)
                 .delete(write::delete_all),
         )
-        .route(&format!("{collection}/{{name}}"), object());
+        .route(&format!("{collection}/{{name}}"), object);
     if has_status {
-        router = router.route(&format!("{collection}/{{name}}/status"), status());
+        router = router.route(&format!("{collection}/{{name}}/status"), part);
     }
     if kind.namespaced() {
         router = router.route(&format!("{base}/{plural}"), get(read::collection));
     }
     router.layer(Extension(kind))
-}
-
-fn object() -> MethodRouter<ApiState> {
-    get(read::object)
-        .put(write::replace)
-        .patch(patch::main)
-        .delete(write::delete)
-}
-
-fn status() -> MethodRouter<ApiState> {
-    get(read::object)
-        .put(write::replace_status)
-        .patch(patch::status)
 }

@@ -23,8 +23,7 @@ pub(super) async fn provide(store: &dyn Store, of: &Key, run: Run) -> Result<(),
             ),
         }),
         Err(StoreError::NotFound { .. }) if run == Run::Real => {
-            let mut namespace = Namespace::default();
-            namespace.metadata.name.clone_from(&of.namespace);
+            let namespace = Namespace::named("", &of.namespace);
             match store.create_resource(&namespace).await {
                 Ok(_) | Err(StoreError::AlreadyExists { .. }) => Ok(()),
                 Err(e) => Err(e),
@@ -41,10 +40,8 @@ pub(super) fn check_deletion(key: &Key) -> Result<(), StoreError> {
     if key.kind != Kind::Namespace || !is_kept {
         return Ok(());
     }
-    Err(StoreError::Forbidden {
-        key: key.clone(),
-        reason: "this namespace may not be deleted".to_owned(),
-    })
+    let reason = "this namespace may not be deleted";
+    Err(StoreError::forbidden(key, reason))
 }
 
 /// Before a namespace is deleted: it stays until nothing is left in it. What the deletion itself must then be about.
@@ -78,8 +75,5 @@ pub(super) async fn keep_until_empty(
         // One that is forgotten meanwhile is gone as well.
         let _ = store.delete(&event.key(), &Preconditions::default()).await;
     }
-    Ok(Preconditions {
-        uid: Some(namespace.metadata.uid),
-        revision: None,
-    })
+    Ok(Preconditions::of_uid(&namespace.metadata.uid))
 }

@@ -16,7 +16,6 @@ use tokio::sync::OwnedMutexGuard;
 use super::ApiState;
 use super::error::ApiError;
 use super::turns::Subject;
-use super::write::WriteError;
 
 /// Objects that are read at once.
 const PAGE: usize = 1_000;
@@ -31,7 +30,7 @@ pub(super) async fn check(
     api: &ApiState,
     old: Option<&Object>,
     new: &Object,
-) -> Result<Turn, WriteError> {
+) -> Result<Turn, ApiError> {
     let field = match (new.kind, old) {
         (Kind::IPAddressClass, _) => "spec.parameters.addresses",
         (Kind::IPAddress, None) => "spec.address",
@@ -60,17 +59,15 @@ pub(super) async fn check(
                 .against_claims(store, &gained.intersect(&pools.all()))
                 .await?
         }
-        _ => match pools.against_blocks(store, &gained).await? {
-            // Workloads keep their addresses when the pool is gone.
-            None if may_be_in_a_block(api, new) => held(store, &gained).await?,
-            found => found,
-        },
+        // Workloads keep their addresses when the pool is gone.
+        _ if may_be_in_a_block(api, new) => pools.against_held(store, &gained, &gained).await?,
+        _ => pools.against_blocks(store, &gained).await?,
     };
     match found {
         None => Ok(turn),
         Some(overlap) => {
             let errors = vec![FieldError::new(field, overlap)];
-            Err(WriteError::Refused(ApiError::invalid(&key, errors)))
+            Err(ApiError::invalid(&key, errors))
         }
     }
 }
@@ -87,7 +84,7 @@ fn may_be_in_a_block(api: &ApiState, object: &Object) -> bool {
 }
 
 /// The same for a deletion: that of a reservation gives its addresses to the pools.
-pub(super) async fn check_deletion(api: &ApiState, key: &Key) -> Result<Turn, WriteError> {
+pub(super) async fn check_deletion(api: &ApiState, key: &Key) -> Result<Turn, ApiError> {
     if key.kind != Kind::IPReservation {
         return Ok(None);
     }
@@ -134,12 +131,26 @@ impl Pools {
         store: &dyn Store,
         own: &RangeSet,
     ) -> Result<Option<String>, StoreError> {
+        let in_pools = own.intersect(&self.all());
+        self.against_held(store, own, &in_pools).await
+    }
+
+    /// The same, where workloads may hold the part `assigned` of the addresses.
+    async fn against_held(
+        &self,
+        store: &dyn Store,
+        own: &RangeSet,
+        assigned: &RangeSet,
+    ) -> Result<Option<String>, StoreError> {
         let open = own.subtract(&self.reserved);
         let mut pools = self.pools.iter();
         if let Some(found) = pools.find_map(|pool| shared(&open, pool.key(), &assignable(pool))) {
             return Ok(Some(format!("{found}; {ADVICE}")));
         }
-        held(store, &own.intersect(&self.all())).await
+        let found = search(store, &[Kind::IPHolder], assigned).await?;
+        Ok(found.map(|found| {
+            format!("{found}; its workload has to release it first, and a cool-down has to end: see `ipledger who`")
+        }))
     }
 
     /// Whether claims have, or can get, some of these addresses for workloads.
@@ -175,14 +186,6 @@ impl Pools {
 pub(crate) const ADVICE: &str =
     "give them different addresses, or keep those out of the pool with an IPReservation";
 
-/// Whether workloads hold some of these addresses, or have just released them.
-async fn held(store: &dyn Store, own: &RangeSet) -> Result<Option<String>, StoreError> {
-    let found = search(store, &[Kind::IPHolder], own).await?;
-    Ok(found.map(|found| {
-        format!("{found}; its workload has to release it first, and a cool-down has to end: see `ipledger who`")
-    }))
-}
-
 fn is_empty(set: &RangeSet) -> bool {
     set.ranges().next().is_none()
 }
@@ -202,19 +205,11 @@ async fn search(
         return Ok(None);
     }
     for kind in kinds {
-        let mut options = ListOptions {
-            limit: Some(PAGE),
-            ..ListOptions::default()
-        };
-        loop {
-            let page = store.list(*kind, &options).await?;
+        let mut pages = store.pages(*kind, ListOptions::paged(PAGE));
+        while let Some(page) = pages.next().await? {
             let shares = |other: &Object| shared(own, other.key(), &addresses(other));
             if let Some(found) = page.items.iter().find_map(shares) {
                 return Ok(Some(found));
-            }
-            options.continue_token = page.continue_token;
-            if options.continue_token.is_none() {
-                break;
             }
         }
     }

@@ -4,13 +4,13 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use ipledger_core::api::validate;
-use ipledger_core::store::{Part, ReadAt, StoreError};
-use json_patch::{AddOperation, PatchOperation, ReplaceOperation};
-use serde_json::{Map, Value};
+use ipledger_core::store::ReadAt;
+use json_patch::{AddOperation, PatchOperation, ReplaceOperation, merge};
+use serde_json::Value;
 
 use super::admission;
 use super::apply;
-use super::body::{Change, MAX_DEPTH, PatchBody, too_deep};
+use super::body::{Change, MAX_DEPTH, PatchBody, depth, too_deep};
 use super::error::{ApiError, Reason};
 use super::fields;
 use super::managers;
@@ -18,7 +18,7 @@ use super::query::Query;
 use super::strategic;
 use super::target::Target;
 use super::turns::Subject;
-use super::write::{WriteError, answer, write_over};
+use super::write::{answer, write_over};
 use super::{ApiState, MAX_BODY_BYTES};
 
 /// How often a patch is put on a newer state before its caller hears of the conflict.
@@ -28,35 +28,17 @@ const MAX_STEPS: usize = 10_000;
 /// Whoever tests or sets this means one state.
 const REVISION: &str = "/metadata/resourceVersion";
 
-pub(super) async fn main(
-    State(api): State<ApiState>,
-    target: Target,
-    query: Query,
-    patch: PatchBody,
-) -> Result<Response, ApiError> {
-    carry_out(&api, &target, &query, &patch, Part::Main).await
-}
-
-pub(super) async fn status(
-    State(api): State<ApiState>,
-    target: Target,
-    query: Query,
-    patch: PatchBody,
-) -> Result<Response, ApiError> {
-    carry_out(&api, &target, &query, &patch, Part::Status).await
-}
-
 /// A patch that names no resourceVersion means whatever state there is: it is put on a newer one
 /// if another writer comes between.
-async fn carry_out(
-    api: &ApiState,
-    target: &Target,
-    query: &Query,
-    patch: &PatchBody,
-    part: Part,
+pub(super) async fn patch(
+    State(api): State<ApiState>,
+    target: Target,
+    query: Query,
+    patch: PatchBody,
 ) -> Result<Response, ApiError> {
-    let patch = match patch {
-        PatchBody::Apply(config) => return apply::apply(api, target, query, config, part).await,
+    let (api, target, part) = (&api, &target, target.part);
+    let patch = match &patch {
+        PatchBody::Apply(config) => return apply::apply(api, target, &query, config).await,
         PatchBody::Change(change) => change,
     };
     let (validation, run) = (query.field_validation()?, query.run()?);
@@ -97,10 +79,8 @@ async fn carry_out(
         managers::note(&current, &mut object, &target.manager, part);
         match write_over(api, &target.caller, &current, object, part, run).await {
             Ok(stored) => return Ok(answer(StatusCode::OK, stored, warnings, run)),
-            Err(WriteError::Store(StoreError::Conflict { .. })) if any_state && tries < TRIES => {
-                tries += 1;
-            }
-            Err(e) => return Err(e.into()),
+            Err(e) if e.is_race && any_state && tries < TRIES => tries += 1,
+            Err(e) => return Err(e),
         }
     }
 }
@@ -151,36 +131,6 @@ fn follow(target: &mut Value, steps: &[PatchOperation]) -> Result<(), ApiError> 
         })?;
     }
     Ok(())
-}
-
-/// How many lists and objects lie within each other.
-fn depth(value: &Value) -> usize {
-    match value {
-        Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
-        Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
-        _ => 0,
-    }
-}
-
-/// The `MergePatch` function of RFC 7386, section 2. The depth of both is bounded by their parsers.
-pub(super) fn merge(target: &mut Value, patch: &Value) {
-    let Value::Object(patch) = patch else {
-        target.clone_from(patch);
-        return;
-    };
-    if !target.is_object() {
-        *target = Value::Object(Map::new());
-    }
-    let Value::Object(target) = target else {
-        return;
-    };
-    for (name, value) in patch {
-        if value.is_null() {
-            target.remove(name);
-        } else {
-            merge(target.entry(name).or_insert(Value::Null), value);
-        }
-    }
 }
 
 #[cfg(test)]

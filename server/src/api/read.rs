@@ -56,11 +56,7 @@ pub(super) async fn current_revision(
     store: &dyn Store,
     kind: Kind,
 ) -> Result<Revision, StoreError> {
-    let options = ListOptions {
-        limit: Some(1),
-        ..ListOptions::default()
-    };
-    Ok(store.list(kind, &options).await?.revision)
+    Ok(store.list(kind, &ListOptions::paged(1)).await?.revision)
 }
 
 /// An error of a read from `revision` on: a store says `Unavailable` also for one of the future,

@@ -4,12 +4,12 @@ use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
 use axum::http::{Method, header};
 use ipledger_core::api::{Key, Kind, Object};
-use ipledger_core::store::FieldError;
 use ipledger_core::store::rules::check_namespace;
+use ipledger_core::store::{FieldError, Part};
 
 use super::ApiState;
 use super::access::forbidden;
-use super::error::{ApiError, Reason};
+use super::error::ApiError;
 use super::query::Query;
 use crate::access::{Act, Caller, Verb};
 
@@ -27,6 +27,8 @@ pub(super) struct Target {
     pub(super) name: String,
     pub(super) caller: Caller,
     pub(super) only_held: bool,
+    /// The part of the object that the path names.
+    pub(super) part: Part,
     /// The name under which fields are set.
     pub(super) manager: String,
     /// Whether the schema of the kind applies; see [`ApiState::without_schemas`].
@@ -70,11 +72,8 @@ impl Target {
     }
 
     pub(super) fn key(&self) -> Key {
-        Key {
-            kind: self.kind,
-            namespace: self.namespace.clone().unwrap_or_default(),
-            name: self.name.clone(),
-        }
+        let namespace = self.namespace.as_deref().unwrap_or_default();
+        Key::new(self.kind, namespace, &self.name)
     }
 }
 
@@ -82,12 +81,8 @@ impl FromRequestParts<ApiState> for Target {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> Result<Target, ApiError> {
-        let Some(kind) = parts.extensions.get::<Kind>().copied() else {
-            return Err(ApiError::new(
-                Reason::InternalError,
-                "the route has no kind",
-            ));
-        };
+        let kind = parts.extensions.get::<Kind>().copied();
+        let kind = kind.ok_or_else(|| ApiError::internal("the route has no kind"))?;
         let Path(mut path) = Path::<BTreeMap<String, String>>::from_request_parts(parts, state)
             .await
             .map_err(|e| ApiError::bad_request(format!("the path cannot be read: {e}")))?;
@@ -107,6 +102,7 @@ impl FromRequestParts<ApiState> for Target {
             name: path.remove("name").unwrap_or_default(),
             caller: Caller::from_request_parts(parts, state).await?,
             only_held: false,
+            part: Part::Main,
             manager: String::new(),
             has_schema: state.schemas,
         };
@@ -130,6 +126,9 @@ impl FromRequestParts<ApiState> for Target {
         let below = parts.uri.path().strip_prefix(&kind.api_path());
         let steps = below.unwrap_or_default().split('/').skip(1).count();
         let status = steps == if kind.namespaced() { 5 } else { 3 };
+        if status {
+            target.part = Part::Status;
+        }
         let act = target.act(verb, status);
         if target.caller.may(&act) {
             return Ok(target);

@@ -55,23 +55,18 @@ pub(super) async fn store_new(
     caller: &Caller,
     mut object: Object,
     run: Run,
-) -> Result<Object, WriteError> {
+) -> Result<Object, ApiError> {
     object.metadata.uid.clear();
     let errors = validate::validate_create(&object);
     if api.schemas && !errors.is_empty() {
-        return Err(WriteError::Refused(ApiError::invalid(
-            &object.key(),
-            errors,
-        )));
+        return Err(ApiError::invalid(&object.key(), errors));
     }
     let store = &*api.store;
     let is_counted = object.kind.namespaced() && caller.bounds().is_some();
     let quota = || Subject::Quota(object.metadata.namespace.clone());
     let _turn = OptionFuture::from(is_counted.then(|| api.turns.of(quota()))).await;
     name_class(store, caller, &mut object).await?;
-    if let Some(refused) = refusal(store, caller, None, &object, Part::Main).await? {
-        return Err(WriteError::Refused(refused));
-    }
+    check_writer(store, caller, None, &object, Part::Main).await?;
     let _ranges = overlap::check(api, None, &object).await?;
     // After the look at who writes it: this finalizer is the server's own.
     held::protect(&mut object);
@@ -141,69 +136,27 @@ pub(super) async fn replace(
     query: Query,
     body: ObjectBody,
 ) -> Result<Response, ApiError> {
-    put(&api, &target, &query, body, Part::Main).await
-}
-
-pub(super) async fn replace_status(
-    State(api): State<ApiState>,
-    target: Target,
-    query: Query,
-    body: ObjectBody,
-) -> Result<Response, ApiError> {
-    put(&api, &target, &query, body, Part::Status).await
-}
-
-async fn put(
-    api: &ApiState,
-    target: &Target,
-    query: &Query,
-    body: ObjectBody,
-    part: Part,
-) -> Result<Response, ApiError> {
-    let (validation, run) = (query.field_validation()?, query.run()?);
-    let (mut object, warnings) = admission::read_object(body.required()?, target, validation)?;
+    let (validation, run, part) = (query.field_validation()?, query.run()?, target.part);
+    let (mut object, warnings) = admission::read_object(body.required()?, &target, validation)?;
     let current = api.store.get(&target.key(), ReadAt::Latest).await?;
     managers::note(&current, &mut object, &target.manager, part);
-    let stored = write_over(api, &target.caller, &current, object, part, run).await?;
+    let stored = write_over(&api, &target.caller, &current, object, part, run).await?;
     Ok(answer(StatusCode::OK, stored, warnings, run))
 }
 
-/// Why a write over an object did not happen.
-pub(super) enum WriteError {
-    /// The new object breaks a rule of its kind.
-    Refused(ApiError),
-    Store(StoreError),
-}
-
-impl From<WriteError> for ApiError {
-    fn from(e: WriteError) -> ApiError {
-        match e {
-            WriteError::Refused(e) => e,
-            WriteError::Store(e) => e.into(),
-        }
-    }
-}
-
-impl From<StoreError> for WriteError {
-    fn from(e: StoreError) -> WriteError {
-        WriteError::Store(e)
-    }
-}
-
-/// Why this caller may not write this object, if he may not. `new` is what would be stored.
-async fn refusal(
+/// Refuses an object that this caller may not write. `new` is what would be stored.
+async fn check_writer(
     store: &dyn Store,
     caller: &Caller,
     old: Option<&Object>,
     new: &Object,
     part: Part,
-) -> Result<Option<ApiError>, StoreError> {
+) -> Result<(), StoreError> {
     let mut reason = check_fields(caller, old, new, part);
     if reason.is_none() && part == Part::Main {
         reason = check_claim(store, caller, old, new).await?;
     }
-    let key = new.key();
-    Ok(reason.map(|reason| StoreError::Forbidden { key, reason }.into()))
+    reason.map_or(Ok(()), |why| Err(StoreError::forbidden(&new.key(), why)))
 }
 
 /// Writes one part of `new` over `current`, which was just read.
@@ -214,7 +167,7 @@ pub(super) async fn write_over(
     mut new: Object,
     part: Part,
     run: Run,
-) -> Result<Object, WriteError> {
+) -> Result<Object, ApiError> {
     let store = &*api.store;
     if part == Part::Main {
         held::forget_uid(current, &mut new);
@@ -227,15 +180,10 @@ pub(super) async fn write_over(
         Part::Status => validate::validate_status(current, &new),
     };
     if api.schemas && !errors.is_empty() {
-        return Err(WriteError::Refused(ApiError::invalid(
-            &current.key(),
-            errors,
-        )));
+        return Err(ApiError::invalid(&current.key(), errors));
     }
-    if let Outcome::Write(next) | Outcome::Remove(next) = &outcome
-        && let Some(refused) = refusal(store, caller, Some(current), next, part).await?
-    {
-        return Err(WriteError::Refused(refused));
+    if let Outcome::Write(next) | Outcome::Remove(next) = &outcome {
+        check_writer(store, caller, Some(current), next, part).await?;
     }
     let _ranges;
     if part == Part::Main {

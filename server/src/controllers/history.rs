@@ -151,24 +151,16 @@ impl History {
 
     /// Removes the events that are older than the history is kept, but for those of who had an address then.
     async fn clean(&self, now: Timestamp) -> Result<(), StoreError> {
-        let mut options = ListOptions {
-            limit: Some(20),
-            ..ListOptions::default()
-        };
+        let mut pages = self.store.pages(Kind::IPHistory, ListOptions::paged(20));
         // In the order of time, as their names are.
         let mut pieces = Vec::new();
-        loop {
-            let page = self.store.list(Kind::IPHistory, &options).await?;
+        while let Some(page) = pages.next().await? {
             for object in &page.items {
                 let IPHistorySpec {
                     reached, events, ..
                 } = IPHistory::from_object(object)?.spec;
                 let oldest = events.iter().map(|event| event.at).min();
                 pieces.push((object.key(), events.len(), oldest, reached));
-            }
-            options.continue_token = page.continue_token;
-            if options.continue_token.is_none() {
-                break;
             }
         }
         let mut count = 0;

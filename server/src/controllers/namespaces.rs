@@ -5,9 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use ipledger_core::api::{Key, Kind, Namespace, NamespaceSpec};
 use ipledger_core::runtime::{Change, Next, Pass, Reconciler};
-use ipledger_core::store::{
-    Deletion, ListOptions, Part, Preconditions, ReadAt, Store, StoreError, StoreExt,
-};
+use ipledger_core::store::{ListOptions, Part, Preconditions, ReadAt, Store, StoreError, StoreExt};
 
 use super::{Beginning, Component, Working};
 
@@ -75,31 +73,24 @@ impl Namespaces {
 
     /// Deletes all that is in a namespace. Whether there was nothing.
     async fn clear(&self, namespace: &str) -> Result<bool, StoreError> {
-        let mut options = ListOptions {
+        let options = ListOptions {
             namespace: Some(namespace.to_owned()),
             ..ListOptions::default()
         };
         let mut was_empty = true;
         for kind in Kind::OFFERED.into_iter().filter(|kind| is_content(*kind)) {
-            loop {
-                let page = self.store.list(kind, &options).await?;
+            let mut pages = self.store.pages(kind, options.clone());
+            while let Some(page) = pages.next().await? {
                 was_empty &= page.items.is_empty() && page.corrupt.is_empty();
                 for object in page.items.iter().filter(|o| !o.metadata.is_deleting()) {
-                    let this = Preconditions {
-                        uid: Some(object.metadata.uid.clone()),
-                        revision: None,
-                    };
+                    let this = Preconditions::of_uid(&object.metadata.uid);
                     match self.store.delete(&object.key(), &this).await {
-                        Ok(Deletion::Gone(_) | Deletion::Finalizing(_))
+                        Ok(_)
                         | Err(
                             StoreError::NotFound { .. } | StoreError::PreconditionFailed { .. },
                         ) => {}
                         Err(e) => return Err(e),
                     }
-                }
-                options.continue_token = page.continue_token;
-                if options.continue_token.is_none() {
-                    break;
                 }
             }
         }

@@ -13,17 +13,7 @@ pub(super) fn series(text: &mut String, classes: &[(String, Vec<FamilyCapacity>)
     head(text, name, "gauge", help);
     for (class, capacity) in classes {
         for of in capacity {
-            for (state, count) in [
-                ("total", &of.total),
-                ("used", &of.used),
-                ("free", &of.free),
-                ("cooling", &of.cooling),
-                ("released", &of.released),
-                ("parked", &of.parked),
-                ("in_use", &of.in_use),
-                ("excluded", &of.excluded),
-                ("out_of_range", &of.out_of_range),
-            ] {
+            for (state, count) in FamilyCapacity::STATES.into_iter().zip(of.counts()) {
                 let family = &of.family;
                 let labels = format!("class=\"{class}\",family=\"{family}\",state=\"{state}\"");
                 let _ = writeln!(text, "{name}{{{labels}}} {count}");

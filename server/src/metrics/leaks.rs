@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use ipledger_core::gc::{Collector, Tally};
 
-use super::head;
+use super::{counter, head};
 
 /// Name, type, description and value.
 type Series = (&'static str, &'static str, &'static str, fn(&Tally) -> u64);
@@ -53,8 +53,7 @@ pub(super) fn series(text: &mut String, collector: &Collector) {
     }
     let name = "ipledger_collector_index_faults_total";
     let help = "Times that an index of the collector was not what the ledger says";
-    head(text, name, "counter", help);
-    let _ = writeln!(text, "{name} {}", collector.faults());
+    counter(text, name, help, collector.faults());
     let pools = collector.pools();
     head(text, "ipam_ippool_size", "gauge", "Addresses of a pool");
     for (pool, size, _) in &pools {

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use ipledger_drivers::provider::{ClassInventory, Inventory};
 
-use super::head;
+use super::{counter, gauge, head};
 
 /// `price` is that of one address for one hour.
 pub(super) fn series(text: &mut String, inventory: &Inventory, price: Option<f64>) {
@@ -42,19 +42,9 @@ pub(super) fn series(text: &mut String, inventory: &Inventory, price: Option<f64
         );
     }
     let name = "ipledger_provider_unrecorded";
-    head(
-        text,
-        name,
-        "gauge",
-        "Reservations with the tags of this cluster that no address records",
-    );
-    let _ = writeln!(text, "{name} {}", inventory.unrecorded);
+    let help = "Reservations with the tags of this cluster that no address records";
+    gauge(text, name, help, inventory.unrecorded);
     let name = "ipledger_provider_release_failures_total";
-    head(
-        text,
-        name,
-        "counter",
-        "Attempts to release a reservation that failed",
-    );
-    let _ = writeln!(text, "{name} {}", inventory.release_failures);
+    let help = "Attempts to release a reservation that failed";
+    counter(text, name, help, inventory.release_failures);
 }

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use ipledger_core::runtime::{Durations, StoreStats};
 
-use super::head;
+use super::{counter, gauge, head};
 
 pub(super) fn series(text: &mut String, stats: &StoreStats) {
     let name = "ipledger_store_requests_total";
@@ -30,11 +30,10 @@ pub(super) fn series(text: &mut String, stats: &StoreStats) {
         let _ = writeln!(text, "{name}_count{{operation=\"{operation}\"}} {within}");
     }
     let name = "ipledger_store_watches";
-    head(text, name, "gauge", "Watches that are open");
-    let _ = writeln!(text, "{name} {}", stats.open_watches);
+    gauge(text, name, "Watches that are open", stats.open_watches);
     let name = "ipledger_store_watch_events_total";
-    head(text, name, "counter", "What watches have delivered");
-    let _ = writeln!(text, "{name} {}", stats.watch_events);
+    let help = "What watches have delivered";
+    counter(text, name, help, stats.watch_events);
     let name = "ipledger_store_watch_failures_total";
     head(text, name, "counter", "Watches that ended with an error");
     for (error, count) in &stats.watch_failures {

@@ -1,8 +1,6 @@
 //! When the next user stops being let in: a token that runs out unnoticed stops a deployment.
 
-use std::fmt::Write;
-
-use super::head;
+use super::gauge;
 use crate::access::{Access, is_active};
 
 pub(crate) fn series(access: Option<&Access>) -> String {
@@ -11,13 +9,8 @@ pub(crate) fn series(access: Option<&Access>) -> String {
     let mut text = String::new();
     if let Some(next) = active.filter_map(|user| user.spec.expires).min() {
         let name = "ipledger_next_user_expiry_timestamp_seconds";
-        head(
-            &mut text,
-            name,
-            "gauge",
-            "When the credentials of the next user end",
-        );
-        let _ = writeln!(text, "{name} {}", next.unix());
+        let help = "When the credentials of the next user end";
+        gauge(&mut text, name, help, next.unix());
     }
     text
 }

@@ -66,15 +66,11 @@ fn claim(claim: &IPAddressClaim, age: &str) -> Vec<String> {
         ("", asked) => asked,
         (resolved, _) => resolved,
     };
-    let status = claim.status.as_ref();
-    let addresses: Vec<&str> = status.map_or(Vec::new(), |s| {
-        s.addresses.iter().map(|a| a.address.as_str()).collect()
-    });
     vec![
         phase.map_or("", ClaimPhase::as_str).into(),
         claim.spec.family.as_str().into(),
         class.into(),
-        addresses.join(","),
+        claim.address_texts().join(","),
         age.into(),
         claim.spec.address_name.clone(),
         claim.stamp().unwrap_or_default().into(),
@@ -154,11 +150,9 @@ pub(crate) fn reason_of_address(address: &IPAddress) -> String {
 
 /// What an address that is marked for deletion still waits for.
 fn deletion_of_address(address: &IPAddress) -> String {
-    let says = |type_, status| {
-        find_condition(address.conditions(), type_).filter(|c: &&Condition| c.status == status)
-    };
-    let is_held = says(names::condition::BOUND, ConditionStatus::True).is_some();
-    match says(COOLING_DOWN, ConditionStatus::True) {
+    let is_held = address.says(names::condition::BOUND, ConditionStatus::True);
+    let rest = find_condition(address.conditions(), COOLING_DOWN);
+    match rest.filter(|c| c.status == ConditionStatus::True) {
         _ if is_held => "being deleted: it goes when its claim is deleted".to_owned(),
         Some(rest) => format!("being deleted: {}", rest.message),
         None => "being deleted".to_owned(),
@@ -198,12 +192,7 @@ pub(crate) fn policy(policy: ReclaimPolicy) -> &'static str {
 fn class(class: &IPAddressClass, age: &str) -> Vec<String> {
     let status = class.status.clone().unwrap_or_default();
     let ready = find_condition(&status.conditions, READY);
-    let word = match ready.map(|c| c.status) {
-        Some(ConditionStatus::True) => "True",
-        Some(ConditionStatus::False) => "False",
-        Some(ConditionStatus::Unknown) => "Unknown",
-        None => "",
-    };
+    let word = ready.map_or("", |c| c.status.as_str());
     // A family that the class does not have is not worth a word.
     let has = |c: &&FamilyCapacity| c.total != "0" || c.out_of_range != "0";
     let counts = |count: &dyn Fn(&FamilyCapacity) -> String| {
