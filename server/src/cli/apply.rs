@@ -54,17 +54,7 @@ pub(super) async fn run(
     dry_run: bool,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let mut documents = Vec::new();
-    let mut exit = Exit::Ok;
-    for document in manifest::load(files, namespace, Check::Creation) {
-        match document {
-            Ok(document) => documents.push(document),
-            Err(e) => {
-                terminal.error(&CliError::Manifest(e));
-                exit = Exit::Usage;
-            }
-        }
-    }
+    let (documents, exit) = manifest::usable(files, namespace, Check::Creation, terminal);
     manifest::note_ignored(&documents, terminal);
     let applied = apply_all(client, &documents, dry_run, terminal).await;
     match (exit, applied) {

@@ -1,5 +1,6 @@
 //! Which commands and options there are.
 
+mod bench;
 #[cfg(feature = "kube")]
 mod cluster;
 mod daily;
@@ -14,13 +15,12 @@ mod user;
 
 use std::path::PathBuf;
 
-use clap::builder::RangedU64ValueParser;
-use clap::{Arg, Parser, Subcommand, value_parser};
+use clap::{Arg, Parser, Subcommand};
 #[cfg(feature = "kube")]
 use ipledger_drivers::association::Pin;
 
-use super::bench;
 use super::output::{Format, ReportFormat};
+pub(super) use bench::{Bench, BindSize, BlocksSize, GcSize, StoreSize};
 #[cfg(feature = "kube")]
 pub(super) use cluster::{AgentArgs, AssociationArgs, ClusterArgs, ControllerArgs};
 pub(super) use daily::{ClaimArgs, ReleaseArgs, ReserveArgs};
@@ -262,154 +262,6 @@ pub(super) enum Driver {
     Association(AssociationArgs),
     #[command(flatten)]
     Provider(Box<provider::ProviderDriver>),
-}
-
-#[derive(Debug, Subcommand)]
-pub(super) enum Bench {
-    /// Bind claims through the API
-    Bind {
-        /// Claims to bind
-        #[arg(long, default_value_t = 1_000, value_parser = value_parser!(u32).range(1..=1_000_000))]
-        claims: u32,
-        /// Callers that create them at once
-        #[arg(long, default_value_t = 16, value_parser = value_parser!(u32).range(1..=1_024))]
-        callers: u32,
-        /// How many a second they create, instead of as many as they can
-        #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=1_000_000))]
-        rate: Option<u32>,
-        /// Where the addresses come from
-        #[arg(long, value_enum, default_value = "range")]
-        addresses: bench::Source,
-        /// Free addresses of another class besides
-        #[arg(long, default_value_t = 0, value_parser = value_parser!(u32).range(..=10_000_000))]
-        spare: u32,
-        /// Measure it over TLS as well, with a token
-        #[arg(long)]
-        tls: bool,
-        /// Bind in the Kubernetes cluster of this kubeconfig, where no binding core may be at work
-        #[cfg(feature = "kube")]
-        #[arg(long, value_name = "FILE")]
-        kubeconfig: Option<PathBuf>,
-        /// A context of it, instead of its current one
-        #[cfg(feature = "kube")]
-        #[arg(long, value_name = "NAME", requires = "kubeconfig")]
-        context: Option<String>,
-    },
-    /// Assign and release addresses of blocks, without the API
-    Blocks {
-        /// Callers at once; a measurement for each number
-        #[arg(
-            long,
-            value_name = "N,...",
-            value_delimiter = ',',
-            default_value = "1,8,64",
-            value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_024)
-        )]
-        callers: Vec<usize>,
-        /// The nodes that they ask, at most one for each caller
-        #[arg(
-            long,
-            value_name = "N",
-            default_value_t = 64,
-            value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_024)
-        )]
-        nodes: usize,
-        /// Other nodes in the ledger, with 15 blocks each
-        #[arg(
-            long,
-            value_name = "N",
-            default_value_t = 0,
-            value_parser = RangedU64ValueParser::<usize>::new().range(..=2_000)
-        )]
-        others: usize,
-        /// How long each measurement takes
-        #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=600))]
-        seconds: u64,
-        /// Where the throw-away ledgers are [default: the folder for temporary files]
-        #[arg(long, value_name = "FOLDER")]
-        dir: Option<PathBuf>,
-        #[command(flatten)]
-        store: StoreArgs,
-        /// Measure in the Kubernetes cluster of this kubeconfig, where nobody may use blocks
-        #[cfg(feature = "kube")]
-        #[arg(long, value_name = "FILE", conflicts_with_all = ["store", "dir"])]
-        kubeconfig: Option<PathBuf>,
-        /// A context of it, instead of its current one
-        #[cfg(feature = "kube")]
-        #[arg(long, value_name = "NAME", requires = "kubeconfig")]
-        context: Option<String>,
-    },
-    /// Look through many addresses for those that nobody has, and release some of them
-    Gc {
-        /// Nodes with 100 addresses each that are looked through
-        #[arg(
-            long,
-            value_name = "N",
-            default_value_t = 10_000,
-            value_parser = RangedU64ValueParser::<usize>::new().range(1..=100_000)
-        )]
-        nodes: usize,
-        /// Nodes with 40 addresses each that are deleted
-        #[arg(
-            long,
-            value_name = "N",
-            default_value_t = 250,
-            value_parser = RangedU64ValueParser::<usize>::new().range(1..=10_000)
-        )]
-        gone: usize,
-        /// How long others assign before that, to compare
-        #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=600))]
-        seconds: u64,
-        /// Where the throw-away ledgers are [default: the folder for temporary files]
-        #[arg(long, value_name = "FOLDER")]
-        dir: Option<PathBuf>,
-        #[command(flatten)]
-        store: StoreArgs,
-    },
-    /// Read, list and create through the API of a large ledger, beside many watches
-    Api {
-        /// Addresses in the ledger
-        #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u32).range(1..=10_000_000))]
-        addresses: u32,
-        /// Watches, each of the claims of its own namespace
-        #[arg(long, default_value_t = 1_000, value_parser = value_parser!(u32).range(1..=10_000))]
-        watches: u32,
-        /// How long each measurement takes
-        #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=600))]
-        seconds: u64,
-    },
-    /// Start a server on a ledger with many free addresses
-    Start {
-        /// Addresses in the ledger
-        #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u32).range(1..=10_000_000))]
-        addresses: u32,
-    },
-    /// Write to the store and watch it, without API and controllers
-    Store {
-        /// Callers that write at once; a measurement for each number
-        #[arg(
-            long,
-            value_name = "N,...",
-            value_delimiter = ',',
-            default_value = "1,8,64,256",
-            value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_024)
-        )]
-        writers: Vec<usize>,
-        /// Objects to create, and then to update, in each measurement
-        #[arg(
-            long,
-            value_name = "N",
-            default_value_t = 5_000,
-            value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_000_000)
-        )]
-        writes: usize,
-        /// Where the throw-away ledgers are, because it decides about the speed [default: the folder
-        /// for temporary files]
-        #[arg(long, value_name = "FOLDER")]
-        dir: Option<PathBuf>,
-        #[command(flatten)]
-        store: StoreArgs,
-    },
 }
 
 impl Command {

@@ -18,18 +18,136 @@ mod start;
 mod store;
 mod subject;
 
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-pub(super) use api::api;
+use futures::FutureExt;
+use ipledger_core::blocks::Blocks;
+use ipledger_core::runtime::{Informer, Progress};
+use ipledger_core::store::Store;
 #[cfg(feature = "kube")]
-pub(super) use bind::bind_in_cluster;
-pub(super) use bind::{BindSize, Source, bind};
-pub(super) use blocks::BlocksSize;
-pub(super) use gc::GcSize;
-pub(super) use start::start;
-#[cfg(feature = "kube")]
-pub(super) use store::blocks_in_cluster;
-pub(super) use store::{StoreSize, blocks, gc, store};
+use ipledger_store_kube::Cluster;
+
+use super::args::{Bench, StoreArgs};
+use super::exit::CliError;
+use super::folder::Folder;
+use super::output::Terminal;
+use crate::clock::SystemClock;
+use crate::ledger::Location;
+pub(super) use bind::Source;
+use subject::Subject;
+
+/// Runs one measurement. In a cluster, claims are made in `namespace`.
+#[cfg_attr(not(feature = "kube"), allow(unused_variables))]
+pub(super) async fn run(
+    what: Bench,
+    namespace: &str,
+    terminal: &mut Terminal,
+) -> Result<(), CliError> {
+    match what {
+        #[cfg(feature = "kube")]
+        Bench::Bind {
+            size,
+            kubeconfig,
+            context,
+            ..
+        } if kubeconfig.is_some() => {
+            let place = cluster::Cluster::start(
+                Cluster {
+                    kubeconfig,
+                    context,
+                },
+                namespace,
+                size.addresses,
+            );
+            bind::bind_on(Arc::new(place.await?), size, terminal).await
+        }
+        Bench::Bind { size, tls, .. } => bind::bind(size, tls, terminal).await,
+        #[cfg(feature = "kube")]
+        Bench::Blocks {
+            size,
+            kubeconfig,
+            context,
+            ..
+        } if kubeconfig.is_some() => {
+            blocks::in_cluster(
+                Cluster {
+                    kubeconfig,
+                    context,
+                },
+                &size,
+                terminal,
+            )
+            .await
+        }
+        Bench::Blocks { size, store, .. } => {
+            on(store, async |subject| {
+                let open = async |folder: &Path| subject.open(folder).await;
+                blocks::measure(subject.name(), open, &size, terminal).await
+            })
+            .await
+        }
+        Bench::Gc { size, store } => {
+            on(store, async |it| gc::measure(it, &size, terminal).await).await
+        }
+        Bench::Store { size, store } => {
+            on(store, async |it| store::measure(it, &size, terminal).await).await
+        }
+        Bench::Api {
+            addresses,
+            watches,
+            seconds,
+        } => api::api(addresses, watches, Duration::from_secs(seconds), terminal).await,
+        Bench::Start { addresses } => start::start(addresses, terminal).await,
+    }
+}
+
+/// Measures on the backend of a ledger, SQLite if none is named. That ledger itself is left alone.
+async fn on(
+    beside: StoreArgs,
+    measure: impl AsyncFnOnce(&dyn Subject) -> Result<(), CliError>,
+) -> Result<(), CliError> {
+    match beside.location()? {
+        None => measure(&sqlite::Sqlite).await,
+        Some(Location::File(file)) => Err(CliError::Usage(format!(
+            "{}: name the folder of a ledger file with --dir",
+            file.display()
+        ))),
+        #[cfg(feature = "etcd")]
+        Some(Location::Etcd(etcd)) => {
+            let subject = etcd::Etcd(super::prefix::Prefix::within(&etcd, "bench").await?);
+            let measured = measure(&subject).await;
+            subject.0.clear().await?;
+            measured
+        }
+        #[cfg(not(feature = "etcd"))]
+        Some(Location::Etcd(_)) => Err(crate::ledger::not_built().into()),
+    }
+}
+
+/// A folder for throw-away ledgers, in `dir` or among the temporary files.
+fn folder(dir: Option<&Path>) -> std::io::Result<Folder> {
+    Folder::within(dir.unwrap_or(&std::env::temp_dir()), "bench")
+}
+
+/// Does `work` with a service of blocks that follows the store meanwhile.
+async fn with_blocks<T>(
+    store: &Arc<dyn Store>,
+    work: impl AsyncFnOnce(&Blocks) -> Result<T, CliError>,
+) -> Result<T, CliError> {
+    let (clock, progress) = (Arc::new(SystemClock::new()), Progress::new());
+    let blocks = Arc::new(Blocks::new(store.clone(), clock.clone(), progress.clone()));
+    let informer = Informer::new(store.clone(), clock, progress, vec![blocks.clone()]);
+    let done = informer.during(work(&blocks).map(Ok)).await;
+    done.map_err(CliError::unavailable)?
+}
+
+/// A line for each name and its value, which begins at column `width`.
+fn facts<'a>(width: usize, rows: impl IntoIterator<Item = (&'a str, String)>) -> String {
+    let line = |(name, value)| format!("{name:<width$}{value}\n");
+    rows.into_iter().map(line).collect()
+}
 
 /// That percentile of sorted durations, in milliseconds.
 fn milliseconds(sorted: &[Duration], percent: usize) -> f64 {

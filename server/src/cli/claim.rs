@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use ipledger_core::api::{
     ClaimFamily, ClaimPhase, IPAddress, IPAddressClaim, IPAddressClaimSpec, IPAddressClass, Key,
-    ObjectMeta, find_condition, names,
+    find_condition, names,
 };
 use ipledger_core::net::{Family, Ip};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::apply::RACES;
+use super::apply::{FAREWELL, POLL, RACES};
 use super::args::ClaimArgs;
 use super::client::Client;
 use super::delete::{gone, waiting_for};
@@ -21,11 +21,8 @@ use super::ranges;
 use super::target::{self, Meant};
 use crate::tables::explained::reason_of_claim;
 
-/// How long a claim of the same name that is being deleted gets to go.
-const FAREWELL: Duration = Duration::from_secs(5);
 /// How long a new claim gets before we say why it waits, if nobody wants to wait for it.
 const MOMENT: Duration = Duration::from_secs(2);
-const POLL: Duration = Duration::from_millis(50);
 
 /// What is asked for.
 pub(super) struct Request {
@@ -98,12 +95,7 @@ pub(super) async fn run(
     let (claim, outcome, class) = create(client, request).await?;
     let claim = settle(client, claim, request.wait, terminal).await?;
     let bound = claim.phase() == Some(ClaimPhase::Bound);
-    let status = claim.status.clone().unwrap_or_default();
-    let ips: Vec<&str> = status
-        .addresses
-        .iter()
-        .map(|a| a.address.as_str())
-        .collect();
+    let ips = claim.address_texts();
     let reason = reason_of_claim(&claim);
     if !bound && let Some(limit) = request.wait {
         return Err(CliError::TimeOut(format!(
@@ -193,15 +185,8 @@ async fn create(
     request: &Request,
 ) -> Result<(IPAddressClaim, &'static str, String), CliError> {
     let key = &request.key;
-    let mut wanted = IPAddressClaim {
-        metadata: ObjectMeta {
-            name: key.name.clone(),
-            namespace: key.namespace.clone(),
-            ..ObjectMeta::default()
-        },
-        spec: request.spec.clone(),
-        ..IPAddressClaim::default()
-    };
+    let mut wanted = IPAddressClaim::named(&key.namespace, &key.name);
+    wanted.spec = request.spec.clone();
     let end = Instant::now() + FAREWELL;
     let mut races = 0;
     loop {

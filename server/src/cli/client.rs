@@ -152,12 +152,17 @@ impl Client {
     pub(crate) async fn all<S: ResourceSpec>(
         &self,
     ) -> Result<BTreeMap<Key, Resource<S>>, ClientError> {
-        let listing = self.list(S::KIND, &Scope::default()).await?;
-        listing
-            .items
-            .iter()
-            .map(|object| Ok((object.key(), self.typed(object)?)))
-            .collect()
+        let all = self.list_typed(&Scope::default()).await?.into_iter();
+        Ok(all.map(|object| (object.key(), object)).collect())
+    }
+
+    /// The objects of a kind in a scope, in typed form and in the order of the server.
+    pub(crate) async fn list_typed<S: ResourceSpec>(
+        &self,
+        scope: &Scope,
+    ) -> Result<Vec<Resource<S>>, ClientError> {
+        let items = self.list(S::KIND, scope).await?.items;
+        items.iter().map(|object| self.typed(object)).collect()
     }
 
     /// All addresses of a class; those that cannot be read are left out.
@@ -180,12 +185,7 @@ impl Client {
             claim: Some(claim.clone()),
             ..Scope::default()
         };
-        let listing = self.list(Kind::IPAddress, &scope).await?;
-        let mut addresses = listing
-            .items
-            .iter()
-            .map(|object| self.typed(object))
-            .collect::<Result<Vec<IPAddress>, ClientError>>()?;
+        let mut addresses = self.list_typed(&scope).await?;
         addresses.sort_by_key(IPAddress::ip);
         Ok(addresses)
     }
@@ -302,24 +302,13 @@ impl Client {
 
     /// What became of an object lately, if the server tells the caller: when, of which type, and why.
     pub(crate) async fn events_of(&self, object: &Object) -> Vec<Value> {
-        let mut url = self.base.clone();
-        if let Ok(mut path) = url.path_segments_mut() {
-            let namespace = Some(&*object.metadata.namespace).filter(|n| !n.is_empty());
-            let namespace = namespace.unwrap_or(OF_LEDGER);
-            path.pop_if_empty()
-                .extend(["api", "v1", "namespaces", namespace, "events"]);
-        }
+        let namespace = Some(&*object.metadata.namespace).filter(|n| !n.is_empty());
+        let url = self.kind_url(Kind::Event, namespace.or(Some(OF_LEDGER)));
         let selector = format!("involvedObject.uid={}", object.metadata.uid);
-        url.query_pairs_mut()
-            .append_pair("fieldSelector", &selector);
-        let list = self.answer(self.request(Method::GET, url)).await;
-        let items = list
-            .ok()
-            .and_then(|mut list| list.get_mut("items").map(Value::take));
-        match items {
-            Some(Value::Array(items)) => items,
-            _ => Vec::new(),
-        }
+        let request = self.request(Method::GET, url);
+        let list = self.answer(request.query(&[("fieldSelector", selector)]));
+        let list = list.await.unwrap_or_default();
+        list["items"].as_array().cloned().unwrap_or_default()
     }
 
     /// Reads something that is no object.

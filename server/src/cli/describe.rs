@@ -1,11 +1,11 @@
 //! `ipledger describe`: one object with everything that explains it.
 
-use std::collections::BTreeMap;
+use std::iter::once;
 use std::time::SystemTime;
 
 use ipledger_core::api::{
-    AddressPhase, ClaimPhase, Condition, ConditionTime, IPAddress, IPAddressClaim, IPAddressClass,
-    Key, Kind, ObjectMeta, Timestamp,
+    AddressPhase, ClaimPhase, Condition, ConditionTime, FamilyCapacity, IPAddress, IPAddressClaim,
+    IPAddressClass, Key, Kind, ObjectMeta, Timestamp,
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -16,7 +16,8 @@ use super::exit::{CliError, Failures, about};
 use super::holder::{Holder, advice};
 use super::output::{Terminal, plain_name, safe, to_yaml};
 use super::ranges;
-use super::table::{Cell, Row, Table};
+use super::table::{Row, Table, plain};
+use crate::api::LAST_APPLIED;
 use crate::tables::explained::{age, policy, reason_of_address, reason_of_claim, source, workload};
 
 mod supply;
@@ -117,20 +118,13 @@ impl Page {
     }
 
     /// One value below the other.
-    fn fields<'a>(&mut self, label: &str, values: impl IntoIterator<Item = (&'a str, String)>) {
-        let mut label = label;
-        for (name, value) in values {
-            let text = if value.is_empty() {
-                name.to_owned()
-            } else {
-                format!("{name}={value}")
-            };
-            if label.is_empty() {
-                self.text.push_str(&format!("{:<16}{}\n", "", safe(&text)));
-            } else {
-                self.field(label, &text);
-            }
-            label = "";
+    fn fields(&mut self, label: &str, values: impl IntoIterator<Item: AsRef<str>>) {
+        let mut values = values.into_iter();
+        if let Some(first) = values.next() {
+            self.field(label, first.as_ref());
+        }
+        for value in values {
+            self.text += &format!("{:<16}{}\n", "", safe(value.as_ref()));
         }
     }
 
@@ -191,22 +185,15 @@ impl Page {
             }
         }
         self.conditions(conditions);
-        let pairs = |map: &'_ BTreeMap<String, String>| -> Vec<(String, String)> {
-            let shown = map
-                .iter()
-                .filter(|(name, _)| *name != crate::api::LAST_APPLIED);
-            shown
-                .map(|(name, value)| (name.clone(), value.clone()))
-                .collect()
-        };
         for (label, map) in [("Labels", &meta.labels), ("Annotations", &meta.annotations)] {
-            let pairs = pairs(map);
-            self.fields(label, pairs.iter().map(|(n, v)| (n.as_str(), v.clone())));
+            let shown = map.iter().filter(|(name, _)| *name != LAST_APPLIED);
+            let pairs = shown.map(|(name, value)| match value.is_empty() {
+                true => name.clone(),
+                false => format!("{name}={value}"),
+            });
+            self.fields(label, pairs);
         }
-        self.fields(
-            "Finalizers",
-            meta.finalizers.iter().map(|f| (f.as_str(), String::new())),
-        );
+        self.fields("Finalizers", &meta.finalizers);
     }
 
     fn moment(&self, time: Option<Timestamp>) -> String {
@@ -251,47 +238,13 @@ impl Page {
         }
         let status = class.status.clone().unwrap_or_default();
         if !status.capacity.is_empty() {
-            let rows = status.capacity.iter().map(|c| {
-                let counts = [
-                    &c.total,
-                    &c.used,
-                    &c.free,
-                    &c.cooling,
-                    &c.released,
-                    &c.parked,
-                    &c.in_use,
-                    &c.excluded,
-                    &c.out_of_range,
-                ];
-                let cells = std::iter::once(&c.family).chain(counts).map(Cell::from);
-                Row {
-                    cells: cells.collect(),
-                    note: String::new(),
-                }
-            });
-            let table = Table {
-                columns: vec![
-                    "FAMILY",
-                    "TOTAL",
-                    "USED",
-                    "FREE",
-                    "COOLING",
-                    "RELEASED",
-                    "PARKED",
-                    "IN USE",
-                    "EXCLUDED",
-                    "OUT OF RANGE",
-                ],
-                rows: rows.collect(),
-                ..Table::default()
-            };
-            self.block("Capacity", &table.render(false));
+            let states = FamilyCapacity::STATES.map(|state| state.replace('_', " "));
+            let columns = Vec::from_iter(once("family").chain(states.iter().map(String::as_str)));
+            let rows = status.capacity.iter();
+            let rows = rows.map(|of| once(&of.family).chain(of.counts()));
+            self.block("Capacity", &plain(&columns, rows));
         }
-        let outside = status
-            .out_of_range
-            .iter()
-            .map(|name| (name.as_str(), String::new()));
-        self.fields("Out of range", outside);
+        self.fields("Out of range", &status.out_of_range);
         let (spec, extra) = (class.spec.extra.clone().into(), status.extra.into());
         self.foot(&class.metadata, &spec, &extra, &status.conditions);
     }
@@ -318,18 +271,9 @@ impl Page {
         }
         self.field("Workload", &workload(address));
         self.field("Source", &source(address));
-        let extra = address
-            .status
-            .as_ref()
-            .map(|s| s.extra.clone())
-            .unwrap_or_default();
-        let spec = address.spec.extra.clone().into();
-        self.foot(
-            &address.metadata,
-            &spec,
-            &extra.into(),
-            address.conditions(),
-        );
+        let status = address.status.clone().unwrap_or_default();
+        let (spec, extra) = (address.spec.extra.clone().into(), status.extra.into());
+        self.foot(&address.metadata, &spec, &extra, &status.conditions);
     }
 
     fn claim(

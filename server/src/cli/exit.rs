@@ -98,6 +98,14 @@ pub(super) fn about(key: &Key, error: ClientError) -> CliError {
 }
 
 impl CliError {
+    /// A ledger, or what stands for one, cannot be used now.
+    pub(crate) fn unavailable(reason: impl fmt::Display) -> CliError {
+        CliError::Ledger {
+            exit: Exit::Unavailable,
+            message: reason.to_string(),
+        }
+    }
+
     /// The exit code.
     pub(crate) fn exit(&self) -> Exit {
         match self {
@@ -189,10 +197,7 @@ impl From<OpenError> for CliError {
 
 impl From<StoreError> for CliError {
     fn from(error: StoreError) -> CliError {
-        CliError::Ledger {
-            exit: Exit::Unavailable,
-            message: error.to_string(),
-        }
+        CliError::unavailable(error)
     }
 }
 

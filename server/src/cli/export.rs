@@ -6,14 +6,14 @@ mod csv;
 mod dns;
 
 use std::fs::{File, OpenOptions};
-use std::io::{BufWriter, ErrorKind, Write};
+use std::io::{BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ipledger_core::api::{GROUP, Kind, Object};
-use ipledger_core::store::{ListOptions, Store};
+use ipledger_core::store::{Store, StoreExt};
 use ipledger_store_sqlite::{CopyError, Options, SqliteStore, backup};
 use serde::{Deserialize, Serialize};
 
@@ -82,7 +82,7 @@ pub(super) async fn run(
         }
         return Ok(());
     };
-    write(path, lines(&objects)).map_err(|e| cannot_write(path, &e))?;
+    write(path, lines(&objects)).map_err(|e| CopyError::of_target(path, &e))?;
     terminal.line(&format!("{} holds {}", path.display(), counted(&objects)))
 }
 
@@ -101,7 +101,7 @@ pub(super) async fn in_form(
         ExportAs::Dns(args) => (dns::text(client, &args, namespace, terminal).await?, None),
     };
     match output {
-        Some(path) => write(&path, [text]).map_err(|e| cannot_write(&path, &e)),
+        Some(path) => Ok(write(&path, [text]).map_err(|e| CopyError::of_target(&path, &e))?),
         None => terminal.print(&text),
     }
 }
@@ -137,36 +137,14 @@ pub(super) enum Reading {
 }
 
 impl Reading {
-    async fn list(&self, kind: Kind) -> Result<Vec<Object>, CliError> {
-        let store = match self {
-            Reading::Server(client) => {
-                return Ok(client.list(kind, &Scope::default()).await?.items);
-            }
-            Reading::Store(store) => store,
-        };
-        let mut options = ListOptions {
-            limit: Some(PAGE),
-            ..ListOptions::default()
-        };
-        let mut objects = Vec::new();
-        loop {
-            let page = store.list(kind, &options).await?;
-            // Left out, it would be missed: what it holds would be taken for unused.
-            if let Some(e) = page.corrupt.into_iter().next() {
-                return Err(e.into());
-            }
-            objects.extend(page.items);
-            options.continue_token = page.continue_token;
-            if options.continue_token.is_none() {
-                return Ok(objects);
-            }
-        }
-    }
-
     async fn list_all(&self) -> Result<Vec<Object>, CliError> {
         let mut objects = Vec::new();
         for kind in Kind::exported() {
-            objects.extend(self.list(kind).await?);
+            objects.extend(match self {
+                Reading::Server(client) => client.list(kind, &Scope::default()).await?.items,
+                // Left out, an unreadable object would be missed: what it holds would be taken for unused.
+                Reading::Store(store) => store.list_whole(kind, PAGE).await?,
+            });
         }
         Ok(objects)
     }
@@ -223,17 +201,4 @@ fn write_to(file: File, lines: impl IntoIterator<Item = String>) -> std::io::Res
         out.write_all(line.as_bytes())?;
     }
     out.into_inner()?.sync_all()
-}
-
-fn cannot_write(path: &Path, error: &std::io::Error) -> CliError {
-    let path = path.to_owned();
-    let error = match error.kind() {
-        ErrorKind::AlreadyExists => CopyError::Exists { path },
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => CopyError::Full { path },
-        _ => CopyError::Target {
-            path,
-            reason: error.to_string(),
-        },
-    };
-    error.into()
 }

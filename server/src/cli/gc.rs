@@ -14,7 +14,7 @@ use super::args::GcArgs;
 use super::client::Client;
 use super::exit::CliError;
 use super::output::Terminal;
-use super::table::{Row, Table};
+use super::table;
 use crate::ipam::{LeakReport, LeaksReport};
 
 /// How often a node is read again because somebody else has written to it.
@@ -46,24 +46,12 @@ async fn show(client: &Client, terminal: &mut Terminal) -> Result<(), CliError> 
     if report.leaks.is_empty() {
         return terminal.line("every address that is held has somebody who lives, or may");
     }
-    let row = |leak: &LeakReport| Row {
-        cells: [
-            leak.node.clone(),
-            leak.handle.clone(),
-            leak.ips.join(", "),
-            leak.reason.clone(),
-            when(leak),
-        ]
-        .map(Into::into)
-        .into(),
-        note: String::new(),
-    };
-    let table = Table {
-        columns: vec!["NODE", "HANDLE", "ADDRESSES", "WHY", "RELEASED"],
-        rows: report.leaks.iter().map(row).collect(),
-        ..Table::default()
-    };
-    terminal.print(&table.render(false))?;
+    let rows = report.leaks.into_iter().map(|leak| {
+        let (ips, when) = (leak.ips.join(", "), when(&leak));
+        [leak.node, leak.handle, ips, leak.reason, when]
+    });
+    let columns = ["NODE", "HANDLE", "ADDRESSES", "WHY", "RELEASED"];
+    terminal.print(&table::plain(&columns, rows))?;
     let uptime = seconds(report.uptime_seconds);
     terminal.line(&format!("\nthe collector has looked for {uptime}"))
 }

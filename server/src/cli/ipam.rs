@@ -7,7 +7,7 @@ use super::client::Client;
 use super::exit::{CliError, Exit};
 use super::output::{Terminal, to_json_line};
 use super::routes;
-use super::table::{Row, Table};
+use super::table;
 use crate::ipam::{AssignRequest, Assigned, PoolReport, ReleaseRequest, Released, UsageReport};
 
 /// Runs one of the commands.
@@ -51,10 +51,11 @@ pub(super) async fn run(
                     )));
                 }
             }
-            terminal.print(&pools(&report.pools).render(false))?;
+            terminal.print(&pools(report.pools))?;
             if blocks {
                 terminal.line("")?;
-                terminal.print(&block_table(&report).render(false))?;
+                let rows = report.blocks.iter().map(|b| [&b.cidr, &b.node, &b.pool]);
+                terminal.print(&table::plain(&["BLOCK", "NODE", "POOL"], rows))?;
             }
             Ok(())
         }
@@ -108,41 +109,14 @@ async fn assign(
     Ok(())
 }
 
-fn pools(pools: &[PoolReport]) -> Table<'static> {
-    let row = |pool: &PoolReport| {
-        let cells = [
-            &pool.name,
-            &pool.cidr,
-            &pool.size,
-            &pool.used,
-            &pool.cooling,
-            &pool.reserved,
-        ];
-        let blocks = pool.blocks.to_string();
-        Row {
-            cells: cells.into_iter().chain([&blocks]).map(Into::into).collect(),
-            note: String::new(),
-        }
-    };
-    Table {
-        columns: vec![
-            "POOL", "CIDR", "SIZE", "USED", "COOLING", "RESERVED", "BLOCKS",
-        ],
-        rows: pools.iter().map(row).collect(),
-        ..Table::default()
-    }
-}
-
-fn block_table(report: &UsageReport) -> Table<'static> {
-    let rows = report.blocks.iter().map(|block| Row {
-        cells: [&block.cidr, &block.node, &block.pool]
-            .map(Into::into)
-            .into(),
-        note: String::new(),
+fn pools(pools: Vec<PoolReport>) -> String {
+    let columns = [
+        "POOL", "CIDR", "SIZE", "USED", "COOLING", "RESERVED", "BLOCKS",
+    ];
+    let rows = pools.into_iter().map(|pool| {
+        let counts = [pool.size, pool.used, pool.cooling, pool.reserved];
+        let cells = [pool.name, pool.cidr].into_iter().chain(counts);
+        cells.chain([pool.blocks.to_string()])
     });
-    Table {
-        columns: vec!["BLOCK", "NODE", "POOL"],
-        rows: rows.collect(),
-        ..Table::default()
-    }
+    table::plain(&columns, rows)
 }

@@ -171,11 +171,7 @@ impl Board {
             Err(e) => return format!("{name} cannot be read: {}", e.reason),
         };
         let phase = claim.phase().map_or("new", ClaimPhase::as_str);
-        let addresses = claim.status.iter().flat_map(|s| &s.addresses);
-        let addresses = addresses
-            .map(|a| a.address.as_str())
-            .collect::<Vec<_>>()
-            .join(",");
+        let addresses = claim.address_texts().join(",");
         let reason = match claim.phase() {
             Some(_) => reason_of_claim(&claim),
             None => String::new(),

@@ -14,6 +14,7 @@ use ipledger_core::api::{Key, Kind, Object, validate};
 use ipledger_core::store::FieldError;
 use serde_json::Value;
 
+use super::exit::{CliError, Exit};
 use super::lines::{Node, Tree};
 use super::output::Terminal;
 use super::printed::without_server_fields;
@@ -106,16 +107,30 @@ pub(crate) fn load(
         };
         match read(path) {
             Ok(text) => reader.add_file(&file, &text),
-            Err(reason) => reader.found.push(Err(ManifestError {
-                file,
-                line: None,
-                object: String::new(),
-                field: String::new(),
-                message: format!("cannot be read: {reason}"),
-            })),
+            Err(reason) => reader.fail(&file, None, "", "", format!("cannot be read: {reason}")),
         }
     }
     reader.found
+}
+
+/// The documents of [`load`] that can be used. The mistakes of the others are printed, and make the exit code `Usage`.
+pub(crate) fn usable(
+    files: &[PathBuf],
+    namespace: &str,
+    check: Check,
+    terminal: &mut Terminal,
+) -> (Vec<Document>, Exit) {
+    let (mut documents, mut exit) = (Vec::new(), Exit::Ok);
+    for document in load(files, namespace, check) {
+        match document {
+            Ok(document) => documents.push(document),
+            Err(e) => {
+                terminal.error(&CliError::Manifest(e));
+                exit = Exit::Usage;
+            }
+        }
+    }
+    (documents, exit)
 }
 
 fn is_stdin(path: &Path) -> bool {

@@ -73,6 +73,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
+use tokio::runtime::Builder;
 use tracing_subscriber::EnvFilter;
 
 pub use exit::Exit;
@@ -84,7 +85,7 @@ use crate::kubernetes::{
 };
 use crate::ledger::Location;
 use crate::serve::ServeOptions;
-use args::{Bench, Cli, Command, DeleteArgs};
+use args::{Cli, Command, DeleteArgs};
 use client::{Client, MeantServer};
 use exit::CliError;
 use manifest::Check;
@@ -111,23 +112,17 @@ pub fn main() -> ExitCode {
     start_log();
     let mut terminal = Terminal::of_process(cli.command.wants_json());
     let only_prints = cli.command.only_prints();
-    let runtime = match &cli.command {
+    let mut runtime = match &cli.command {
         #[cfg(feature = "kube")]
         Command::Controller { .. } | Command::Driver { .. } | Command::Agent(_) => {
-            tokio::runtime::Builder::new_multi_thread()
-                .enable_all()
-                .build()
+            Builder::new_multi_thread()
         }
         Command::Serve(_) | Command::Bench { .. } | Command::Hammer(_) => {
-            tokio::runtime::Builder::new_multi_thread()
-                .enable_all()
-                .build()
+            Builder::new_multi_thread()
         }
-        _ => tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build(),
+        _ => Builder::new_current_thread(),
     };
-    let result = match runtime {
+    let result = match runtime.enable_all().build() {
         Ok(runtime) => runtime.block_on(run(cli, &mut terminal)),
         Err(e) => Err(CliError::Output(e)),
     };
@@ -391,110 +386,7 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
             };
             import::run(request, terminal).await
         }
-        Command::Bench {
-            what:
-                Bench::Bind {
-                    claims,
-                    callers,
-                    rate,
-                    addresses,
-                    spare,
-                    tls,
-                    #[cfg(feature = "kube")]
-                    kubeconfig,
-                    #[cfg(feature = "kube")]
-                    context,
-                },
-        } => {
-            let size = bench::BindSize {
-                claims,
-                callers,
-                rate,
-                source: addresses,
-                spare,
-            };
-            #[cfg(feature = "kube")]
-            if kubeconfig.is_some() {
-                let cluster = ipledger_store_kube::Cluster {
-                    kubeconfig,
-                    context,
-                };
-                return bench::bind_in_cluster(cluster, namespace, size, terminal).await;
-            }
-            bench::bind(size, tls, terminal).await
-        }
-        Command::Bench {
-            what:
-                Bench::Blocks {
-                    callers,
-                    nodes,
-                    others,
-                    seconds,
-                    dir,
-                    store,
-                    #[cfg(feature = "kube")]
-                    kubeconfig,
-                    #[cfg(feature = "kube")]
-                    context,
-                },
-        } => {
-            let size = bench::BlocksSize {
-                callers,
-                nodes,
-                others,
-                each: Duration::from_secs(seconds),
-                folder: dir.unwrap_or_else(std::env::temp_dir),
-            };
-            #[cfg(feature = "kube")]
-            if kubeconfig.is_some() {
-                let cluster = ipledger_store_kube::Cluster {
-                    kubeconfig,
-                    context,
-                };
-                return bench::blocks_in_cluster(cluster, &size, terminal).await;
-            }
-            bench::blocks(store.location()?, &size, terminal).await
-        }
-        Command::Bench {
-            what:
-                Bench::Gc {
-                    nodes,
-                    gone,
-                    seconds,
-                    dir,
-                    store,
-                },
-        } => {
-            let size = bench::GcSize {
-                nodes,
-                gone,
-                before: Duration::from_secs(seconds),
-                folder: dir.unwrap_or_else(std::env::temp_dir),
-            };
-            bench::gc(store.location()?, &size, terminal).await
-        }
-        Command::Bench {
-            what: Bench::Api { addresses, watches, seconds },
-        } => bench::api(addresses, watches, Duration::from_secs(seconds), terminal).await,
-        Command::Bench {
-            what: Bench::Start { addresses },
-        } => bench::start(addresses, terminal).await,
-        Command::Bench {
-            what:
-                Bench::Store {
-                    writers,
-                    writes,
-                    dir,
-                    store,
-                },
-        } => {
-            let size = bench::StoreSize {
-                writers,
-                writes,
-                folder: dir.unwrap_or_else(std::env::temp_dir),
-            };
-            bench::store(store.location()?, &size, terminal).await
-        }
+        Command::Bench { what } => bench::run(what, namespace, terminal).await,
         Command::Hammer(args) => hammer::run(args, terminal).await,
         Command::Completions { shell } => manual::completions(shell, terminal),
         Command::Manual { man } => manual::run(man.as_deref(), terminal),
@@ -511,20 +403,12 @@ async fn delete_command(
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
     let wait = args.wait.then(|| Duration::from_secs(args.timeout));
-    let mut exit = Exit::Ok;
     let mut keys = match &args.kind {
         Some(kind) => target::some("delete", target::target(kind, &args.names, namespace)?)?,
         None => Vec::new(),
     };
-    for document in manifest::load(&args.filename, namespace, Check::Identity) {
-        match document {
-            Ok(document) => keys.push(document.object.key()),
-            Err(e) => {
-                terminal.error(&CliError::Manifest(e));
-                exit = Exit::Usage;
-            }
-        }
-    }
+    let (documents, exit) = manifest::usable(&args.filename, namespace, Check::Identity, terminal);
+    keys.extend(documents.iter().map(|document| document.object.key()));
     if args.kind.is_none() {
         // What is written last leans on what is written first.
         keys.reverse();

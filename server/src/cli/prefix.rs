@@ -133,8 +133,5 @@ pub(super) fn failed(error: &Error) -> CliError {
 }
 
 pub(super) fn failure(reason: &str) -> CliError {
-    CliError::Ledger {
-        exit: Exit::Unavailable,
-        message: format!("the bare client of etcd: {reason}"),
-    }
+    CliError::unavailable(format!("the bare client of etcd: {reason}"))
 }

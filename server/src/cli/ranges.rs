@@ -1,7 +1,7 @@
 //! Which class an address belongs to, and which one serves a claim that names none.
 
 use ipledger_core::api::validate::nearest;
-use ipledger_core::api::{IPAddress, IPAddressClass, Key, Kind, Object, names};
+use ipledger_core::api::{IPAddress, IPAddressClass, Key, names};
 use ipledger_core::net::{Ip, RangeSet};
 use ipledger_drivers::range;
 
@@ -53,10 +53,7 @@ pub(super) fn unreadable(classes: &[IPAddressClass]) -> Option<String> {
 /// Whether a class may give this address to a claim. Of a class whose parameters nobody here can read, that is
 /// assumed.
 pub(super) fn hands_out(class: &IPAddressClass, ip: Ip) -> bool {
-    match range::Parameters::parse(class.spec.parameters.as_ref()) {
-        Ok(parameters) if class.spec.provisioner == range::NAME => parameters.usable.contains(ip),
-        _ => true,
-    }
+    usable(class).is_none_or(|usable| usable.contains(ip))
 }
 
 /// The addresses that a class hands out or has handed out, of whichever class they are: ranges may overlap.
@@ -88,9 +85,7 @@ pub(super) fn usable(class: &IPAddressClass) -> Option<RangeSet> {
 
 /// All classes.
 pub(super) async fn classes(client: &Client) -> Result<Vec<IPAddressClass>, ClientError> {
-    let listing = client.list(Kind::IPAddressClass, &Scope::default()).await?;
-    let typed = |object: &Object| client.typed(object);
-    listing.items.iter().map(typed).collect()
+    client.list_typed(&Scope::default()).await
 }
 
 /// The class that somebody has named.

@@ -130,10 +130,7 @@ impl Release<'_> {
         let Some(claim) = self.client.find(key).await? else {
             return Ok(false);
         };
-        let only = Preconditions {
-            uid: Some(claim.metadata.uid),
-            revision: None,
-        };
+        let only = Preconditions::of_uid(&claim.metadata.uid);
         let marked = match self.client.delete(key, &only).await {
             Ok(Deleted::Gone) => return Ok(true),
             Ok(Deleted::Marked(marked)) => marked,

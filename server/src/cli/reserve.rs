@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use ipledger_core::api::{
     ClaimPhase, ClaimRef, IPAddress, IPAddressClaimSpec, IPAddressClass, IPAddressSpec, Key,
-    ObjectMeta, ReclaimPolicy, Timestamp, names,
+    ReclaimPolicy, Timestamp, names,
 };
 use ipledger_core::net::Ip;
 use ipledger_drivers::provider;
@@ -177,19 +177,10 @@ pub(super) fn takes_new_address(class: &IPAddressClass, ip: Ip) -> Result<(), St
 }
 
 fn new(ip: Ip, class: &IPAddressClass, purpose: &Purpose) -> IPAddress {
-    let mut address = IPAddress {
-        metadata: ObjectMeta {
-            name: ip.object_name(),
-            ..ObjectMeta::default()
-        },
-        spec: IPAddressSpec {
-            address: ip.to_string(),
-            class_name: class.metadata.name.clone(),
-            reclaim_policy: class.spec.reclaim_policy,
-            ..IPAddressSpec::default()
-        },
-        ..IPAddress::default()
-    };
+    let mut address = IPAddress::named("", &ip.object_name());
+    address.spec.address = ip.to_string();
+    address.spec.class_name = class.metadata.name.clone();
+    address.spec.reclaim_policy = class.spec.reclaim_policy;
     reserve(&mut address, purpose);
     address
 }

@@ -95,19 +95,9 @@ pub(super) fn check(
     namespace: &str,
     terminal: &mut Terminal,
 ) -> Result<Vec<Document>, CliError> {
-    let mut documents = Vec::new();
-    let mut failed = false;
-    for document in manifest::load(manifests, namespace, Check::Creation) {
-        match document {
-            Ok(document) => documents.push(document),
-            Err(e) => {
-                terminal.error(&CliError::Manifest(e));
-                failed = true;
-            }
-        }
-    }
-    if failed {
-        return Err(CliError::Reported(Exit::Usage));
+    let (documents, exit) = manifest::usable(manifests, namespace, Check::Creation, terminal);
+    if exit != Exit::Ok {
+        return Err(CliError::Reported(exit));
     }
     manifest::note_ignored(&documents, terminal);
     Ok(documents)

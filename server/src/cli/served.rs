@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use super::LOG_ENV;
-use super::exit::{CliError, Exit};
+use super::exit::CliError;
 use crate::ledger::{EtcdLocation, Location};
 
 /// The process ends with this value.
@@ -71,10 +71,7 @@ impl Drop for Served {
 
 /// A server under test has failed.
 pub(super) fn failed(what: &str) -> CliError {
-    CliError::Ledger {
-        exit: Exit::Unavailable,
-        message: format!("the server under test {what}"),
-    }
+    CliError::unavailable(format!("the server under test {what}"))
 }
 
 /// The command that serves a ledger.

@@ -100,6 +100,23 @@ impl Table<'_> {
     }
 }
 
+/// A table without notes and colours, as text.
+pub(crate) fn plain<R: IntoIterator<Item: Into<Cell>>>(
+    columns: &[&str],
+    rows: impl IntoIterator<Item = R>,
+) -> String {
+    let row = |cells: R| Row {
+        cells: cells.into_iter().map(Into::into).collect(),
+        note: String::new(),
+    };
+    let table = Table {
+        columns: columns.to_vec(),
+        rows: rows.into_iter().map(row).collect(),
+        ..Table::default()
+    };
+    table.render(false)
+}
+
 /// The widths of a table's columns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Layout {

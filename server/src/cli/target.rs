@@ -197,11 +197,7 @@ fn key(kind: Kind, name: &str, namespace: &str) -> Result<Key, CliError> {
         return Ok(Key::cluster(kind, name));
     }
     in_namespace(namespace)?;
-    Ok(Key {
-        kind,
-        namespace: namespace.to_owned(),
-        name: name.to_owned(),
-    })
+    Ok(Key::new(kind, namespace, name))
 }
 
 fn in_namespace(namespace: &str) -> Result<(), CliError> {

@@ -2,7 +2,7 @@
 
 use ipledger_core::api::names::{ADDRESS_PROTECTION, CLAIM_PROTECTION, POOL_PROTECTION};
 use ipledger_core::api::{Kind, Object, ObjectMeta};
-use ipledger_core::store::{ListOptions, Store, StoreError};
+use ipledger_core::store::StoreExt;
 use ipledger_drivers::range::{self, Rest};
 
 use super::exit::{CliError, Exit};
@@ -25,7 +25,7 @@ pub(super) async fn check(
     let store = kubernetes::open(&cluster, "ipledger").await?;
     let mut held = 0;
     for kind in Kind::for_kubernetes() {
-        for line in all(&*store, kind).await?.iter().filter_map(line) {
+        for line in store.list_whole(kind, PAGE).await?.iter().filter_map(line) {
             terminal.line(&line)?;
             held += 1;
         }
@@ -37,26 +37,6 @@ pub(super) async fn check(
         "{held} objects hold finalizers; delete them while the controllers run"
     ));
     Err(CliError::Reported(Exit::Found))
-}
-
-/// Every object of a kind. One that cannot be read may hold anything, and fails the check.
-async fn all(store: &dyn Store, kind: Kind) -> Result<Vec<Object>, StoreError> {
-    let mut objects = Vec::new();
-    let mut options = ListOptions {
-        limit: Some(PAGE),
-        ..ListOptions::default()
-    };
-    loop {
-        let page = store.list(kind, &options).await?;
-        if let Some(error) = page.corrupt.into_iter().next() {
-            return Err(error);
-        }
-        objects.extend(page.items);
-        options.continue_token = page.continue_token;
-        if options.continue_token.is_none() {
-            return Ok(objects);
-        }
-    }
 }
 
 /// What is said about an object; nothing if it holds no finalizer.

@@ -13,7 +13,7 @@ use super::args::{CreateUser, UserCommand};
 use super::client::Client;
 use super::exit::{CliError, Exit};
 use super::output::Terminal;
-use super::table::{Row, Table};
+use super::table::plain;
 use crate::access::{ALL, Folder, NewUser, SignIn, UserReport, UsersReport};
 
 const USERS: [&str; 3] = ["access", "v1", "users"];
@@ -31,7 +31,7 @@ pub(super) async fn run(
         UserCommand::Create(args) => create(client, args, terminal).await,
         UserCommand::List => {
             let all: UsersReport = client.ask(Method::GET, &USERS, None::<&Value>).await?;
-            terminal.print(&table(&all.users).render(false))
+            terminal.print(&table(&all.users))
         }
         UserCommand::Revoke { name } => {
             let path = [USERS.as_slice(), &[&name]].concat();
@@ -108,8 +108,7 @@ async fn create(
 
 /// Makes the node of a host, unless there is one: without it, nothing is assigned there.
 async fn know_node(client: &Client, name: &str, terminal: &mut Terminal) -> Result<(), CliError> {
-    let mut node = Node::default();
-    name.clone_into(&mut node.metadata.name);
+    let node = Node::named("", name);
     match client.create_as(&node).await {
         Ok(_) => {
             terminal.tell(&node.key(), "created");
@@ -133,42 +132,31 @@ fn private(path: &Path) -> Result<std::fs::File, CliError> {
     })
 }
 
-fn table(users: &[UserReport]) -> Table<'static> {
+fn table(users: &[UserReport]) -> String {
     let many = |names: &[String]| match names {
         [all] if all == ALL => "all".to_owned(),
-        [] => "-".to_owned(),
         some => some.join(","),
     };
     let role = |role: Role| {
         let name = serde_json::to_value(role).unwrap_or_default();
         name.as_str().unwrap_or_default().to_owned()
     };
-    let row = |user: &UserReport| Row {
-        cells: [
+    let row = |user: &UserReport| {
+        [
             user.name.clone(),
             role(user.role),
             many(&user.namespaces),
             many(&user.classes),
-            if user.node.is_empty() {
-                "-".to_owned()
-            } else {
-                user.node.clone()
-            },
+            user.node.clone(),
             match user.expires {
                 _ if !user.active => "ended".to_owned(),
                 Some(expires) => expires.to_string(),
                 None => "never".to_owned(),
             },
         ]
-        .map(Into::into)
-        .into(),
-        note: String::new(),
     };
-    Table {
-        columns: vec!["NAME", "ROLE", "NAMESPACES", "CLASSES", "NODE", "ENDS"],
-        rows: users.iter().map(row).collect(),
-        ..Table::default()
-    }
+    let columns = ["NAME", "ROLE", "NAMESPACES", "CLASSES", "NODE", "ENDS"];
+    plain(&columns, users.iter().map(row))
 }
 
 /// Makes the folder by which the servers of one ledger are trusted, before any of them is started.

@@ -15,9 +15,9 @@ use super::gc::when;
 use super::holder::{Holder, advice, since, standing};
 use super::output::{Terminal, plain_name};
 use super::ranges::{self, Listed};
-use super::table::{Row, Table};
+use super::table;
 use super::target::Meant;
-use crate::ipam::{HistoryReport, HolderReport, LeaksReport, Workload};
+use crate::ipam::{HistoryReport, LeaksReport, Workload};
 use crate::tables::explained::reason_of_claim;
 
 /// Answers for an address, for a claim, or for both if the word names both.
@@ -113,22 +113,9 @@ pub(super) async fn history(
             "nobody of whom you may know had {ip}, as far back as the ledger remembers"
         ));
     }
-    let row = |holder: &HolderReport| Row {
-        cells: [
-            holder.holder.clone(),
-            holder.from.clone(),
-            holder.until.clone().unwrap_or_else(|| "-".to_owned()),
-        ]
-        .map(Into::into)
-        .into(),
-        note: String::new(),
-    };
-    let table = Table {
-        columns: vec!["HOLDER", "FROM", "UNTIL"],
-        rows: report.holders.iter().map(row).collect(),
-        ..Table::default()
-    };
-    terminal.print(&table.render(false))
+    let rows = report.holders.into_iter();
+    let rows = rows.map(|had| [had.holder, had.from, had.until.unwrap_or_default()]);
+    terminal.print(&table::plain(&["HOLDER", "FROM", "UNTIL"], rows))
 }
 
 /// The pool that an address lies in.
@@ -276,13 +263,8 @@ async fn claim(
 
 /// What is to be said of a claim, behind its name.
 fn has(claim: &IPAddressClaim, now: Timestamp) -> String {
-    let status = claim.status.clone().unwrap_or_default();
-    let ips: Vec<&str> = status
-        .addresses
-        .iter()
-        .map(|a| a.address.as_str())
-        .collect();
-    let since = since(&status.conditions, now);
+    let ips = claim.address_texts();
+    let since = since(claim.conditions(), now);
     let reason = reason_of_claim(claim);
     match (claim.phase(), reason.as_str()) {
         (Some(ClaimPhase::Bound), "") => format!("has {}{since}", ips.join(" and ")),

@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::{IPAddressClaim, Key, Kind, Object};
 
-use super::blocks::{failed, repeat};
+use super::blocks::repeat;
 use super::start::{fill, ips, is_idle, until};
 use super::{machine, milliseconds};
 use crate::cli::client::{Client, Scope, WatchItem};
@@ -94,9 +94,9 @@ async fn list(server: &Served) -> Result<String, CliError> {
     .await;
     let mut answer = answer
         .and_then(reqwest::Response::error_for_status)
-        .map_err(|e| failed(&e))?;
+        .map_err(CliError::unavailable)?;
     let (mut bytes, mut most) = (0, before);
-    while let Some(piece) = answer.chunk().await.map_err(|e| failed(&e))? {
+    while let Some(piece) = answer.chunk().await.map_err(CliError::unavailable)? {
         bytes += piece.len();
         most = most.max(resident());
     }
@@ -132,9 +132,8 @@ impl Load {
         });
         let creates = self.figures(async || {
             let number = self.claims.replace(self.claims.get() + 1);
-            let mut claim = IPAddressClaim::default();
-            claim.metadata.namespace = namespace(number % self.namespaces);
-            claim.metadata.name = format!("claim-{number}");
+            let namespace = namespace(number % self.namespaces);
+            let mut claim = IPAddressClaim::named(&namespace, &format!("claim-{number}"));
             claim.spec.class_name = "bench".to_owned();
             self.client.create_as(&claim).await?;
             Ok(())

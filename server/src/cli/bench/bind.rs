@@ -1,7 +1,6 @@
 //! `ipledger bench bind`: claims, created by many callers at once, until all are bound.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
@@ -19,6 +18,7 @@ use tokio::time::Instant;
 
 use super::machine;
 use super::place::{Objects, Place, Standalone, counts_at_rest};
+use crate::cli::args::BindSize;
 use crate::cli::exit::CliError;
 use crate::cli::output::Terminal;
 use crate::serve::Counts;
@@ -33,21 +33,6 @@ pub(in crate::cli) enum Source {
     Range,
     /// They were made by hand before.
     Static,
-}
-
-/// The size of a run.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::cli) struct BindSize {
-    /// Claims to create.
-    pub(in crate::cli) claims: u32,
-    /// Callers that create them at once.
-    pub(in crate::cli) callers: u32,
-    /// So many of them a second; as fast as the callers can without it.
-    pub(in crate::cli) rate: Option<u32>,
-    /// Where their addresses come from.
-    pub(in crate::cli) source: Source,
-    /// Free addresses besides, of another class.
-    pub(in crate::cli) spare: u32,
 }
 
 /// Creates claims on a ledger of its own and waits until all are bound; with `tls`, also over TLS with a token, after that.
@@ -67,22 +52,8 @@ pub(in crate::cli) async fn bind(
     Ok(())
 }
 
-/// The same in a Kubernetes cluster, from which all is deleted in the end.
-///
-/// # Errors
-/// As of [`bind`]; the cluster is not configured; a binding core works there already.
-#[cfg(feature = "kube")]
-pub(in crate::cli) async fn bind_in_cluster(
-    cluster: ipledger_store_kube::Cluster,
-    namespace: &str,
-    size: BindSize,
-    terminal: &mut Terminal,
-) -> Result<(), CliError> {
-    let place = super::cluster::Cluster::start(cluster, namespace, size.source).await?;
-    bind_on(Arc::new(place), size, terminal).await
-}
-
-async fn bind_on<P: Place + 'static>(
+/// Measures in this place, and closes it: in a Kubernetes cluster, all that was made is deleted in the end.
+pub(super) async fn bind_on<P: Place + 'static>(
     place: Arc<P>,
     size: BindSize,
     terminal: &mut Terminal,
@@ -110,7 +81,7 @@ async fn run(size: BindSize, place: &Arc<dyn Place>) -> Result<String, CliError>
     }
     let class = IPAddressClass {
         spec: ipledger_core::api::IPAddressClassSpec {
-            provisioner: match size.source {
+            provisioner: match size.addresses {
                 Source::Range => ipledger_drivers::range::NAME.to_owned(),
                 Source::Static => "example.com/none".to_owned(),
             },
@@ -118,10 +89,10 @@ async fn run(size: BindSize, place: &Arc<dyn Place>) -> Result<String, CliError>
             parameters: Some(json!({"addresses": [format!("{first}/{length}")]})),
             extra: Extra::new(),
         },
-        ..named(place.prefix(), "")
+        ..Resource::named("", place.prefix())
     };
     place.create(&object(&class)?).await?;
-    let asked_for = match size.source {
+    let asked_for = match size.addresses {
         Source::Range => 0,
         Source::Static => size.claims,
     };
@@ -133,7 +104,7 @@ async fn run(size: BindSize, place: &Arc<dyn Place>) -> Result<String, CliError>
     let maker = Arc::clone(place);
     let created = create_all(size.claims, (size.callers, size.rate), place, move |n| {
         let name = format!("{}-{n:07}", maker.prefix());
-        let mut claim: IPAddressClaim = named(&name, maker.namespace());
+        let mut claim = IPAddressClaim::named(maker.namespace(), &name);
         claim.spec.class_name = maker.prefix().to_owned();
         object(&claim)
     });
@@ -169,7 +140,7 @@ async fn make_addresses(
     let made = create_all(count, (size.callers, None), place, move |n| {
         let ip = Ip::from_number(Family::V4, u128::from(first + n));
         let ip = ip.ok_or_else(|| CliError::Usage(format!("there is no address {n}")))?;
-        let mut address: IPAddress = named(&ip.object_name(), "");
+        let mut address = IPAddress::named("", &ip.object_name());
         address.spec.address = ip.to_string();
         address.spec.class_name = match n < asked_for {
             true => maker.prefix().to_owned(),
@@ -261,7 +232,7 @@ fn table(
     let seconds = took.as_secs_f64();
     let each = |n: u64| format!("{:.2}", n as f64 / claims);
     let at = |percent: usize| super::milliseconds(latencies, percent);
-    let source = match size.source {
+    let source = match size.addresses {
         Source::Range => "range driver",
         Source::Static => "static",
     };
@@ -291,18 +262,7 @@ fn table(
     }
     // That of the callers is included.
     rows.push(("memory at most", machine::peak_memory()));
-    let mut text = String::new();
-    for (name, value) in rows {
-        let _ = writeln!(text, "{name:<26}{value}");
-    }
-    text
-}
-
-fn named<S: ResourceSpec>(name: &str, namespace: &str) -> Resource<S> {
-    let mut resource = Resource::<S>::default();
-    resource.metadata.name = name.to_owned();
-    resource.metadata.namespace = namespace.to_owned();
-    resource
+    super::facts(26, rows)
 }
 
 fn object<S: ResourceSpec>(resource: &Resource<S>) -> Result<Object, CliError> {

@@ -1,10 +1,7 @@
 //! `ipledger bench blocks`: how many addresses of blocks are assigned and released a second, beside what bare
 //! compare-and-swaps of records of the same size cost on the same store.
 
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
-use std::future::Future;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,16 +10,15 @@ use futures::{StreamExt, TryStreamExt, stream};
 use ipledger_core::api::{
     IPBlock, IPBlockSpec, IPHolder, IPHolderSpec, IPPool, Key, Kind, Node, PoolRef,
 };
-use ipledger_core::blocks::{Assign, Blocks, Refused, Release, Request};
+use ipledger_core::blocks::{Assign, Blocks, Release, Request};
 use ipledger_core::net::{Family, IpRange};
-use ipledger_core::runtime::{ControllerError, Informer, Progress};
 use ipledger_core::store::{Part, ReadAt, Store, StoreError, StoreExt};
 
 use super::{machine, milliseconds};
-use crate::cli::exit::{CliError, Exit};
+use crate::cli::args::BlocksSize;
+use crate::cli::exit::CliError;
 use crate::cli::folder::Folder;
 use crate::cli::output::Terminal;
-use crate::clock::SystemClock;
 
 /// What workloads hold on each node all the time.
 const HELD: usize = 50;
@@ -37,21 +33,6 @@ pub(super) const NODES: &str = "bench-";
 /// The label of the nodes.
 const LABEL: &str = "bench";
 
-/// The size of a run.
-#[derive(Clone, Debug)]
-pub(in crate::cli) struct BlocksSize {
-    /// Callers at once, at least one; each number is a measurement of its own.
-    pub(in crate::cli) callers: Vec<usize>,
-    /// The nodes that they ask.
-    pub(in crate::cli) nodes: usize,
-    /// Nodes that only have their blocks.
-    pub(in crate::cli) others: usize,
-    /// How long each measurement takes, and the bare swaps beside it.
-    pub(in crate::cli) each: Duration,
-    /// Where the throw-away ledgers are.
-    pub(in crate::cli) folder: PathBuf,
-}
-
 /// Measures a backend of this name, in a new and empty ledger each time.
 pub(super) async fn measure(
     name: String,
@@ -59,19 +40,16 @@ pub(super) async fn measure(
     size: &BlocksSize,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let outer = Folder::within(&size.folder, "bench")?;
-    let mut head = String::new();
+    let outer = super::folder(size.dir.as_deref())?;
     let work = format!(
         "{} s of assigning and releasing one IPv4 address with the attributes of a pod, {HELD} held on each node; the \
          same time of bare swaps; {} other nodes with {} blocks each",
-        size.each.as_secs(),
+        size.seconds,
         size.others,
         if size.others > 0 { BLOCKS } else { 0 },
     );
-    let facts = machine::facts(outer.path())?;
-    for (name, value) in [("store", name), ("work", work)].iter().chain(&facts) {
-        let _ = writeln!(head, "{name:<16}{value}");
-    }
+    let named = [("store", name), ("work", work)].into_iter();
+    let head = super::facts(16, named.chain(machine::facts(outer.path())?));
     terminal.print(&format!("{head}\n{HEADER}"))?;
     for callers in &size.callers {
         let folder = Folder::within(outer.path(), "run")?;
@@ -81,53 +59,59 @@ pub(super) async fn measure(
     Ok(())
 }
 
+/// The same in a Kubernetes cluster, where nobody may use blocks. Nothing is left there.
+#[cfg(feature = "kube")]
+pub(super) async fn in_cluster(
+    cluster: ipledger_store_kube::Cluster,
+    size: &BlocksSize,
+    terminal: &mut Terminal,
+) -> Result<(), CliError> {
+    let idle = crate::cli::idle_cluster::IdleCluster::open(&cluster, NODES).await?;
+    let open = async |_: &Path| {
+        idle.clear().await?;
+        Ok(idle.store())
+    };
+    let measured = measure("kubernetes".to_owned(), open, size, terminal).await;
+    idle.clear().await?;
+    measured
+}
+
 const HEADER: &str = "callers  nodes | requests a second  p50 ms  p99 ms | bare swaps a second | bytes a write | \
                       first of a new node, p50 ms\n";
 
 /// One line of the table.
 async fn run(store: Arc<dyn Store>, size: &BlocksSize, callers: usize) -> Result<String, CliError> {
-    let (nodes, each) = (size.nodes.min(callers), size.each);
-    let (clock, progress) = (Arc::new(SystemClock::new()), Progress::new());
-    let blocks = Arc::new(Blocks::new(store.clone(), clock.clone(), progress.clone()));
-    let informer = Informer::new(store.clone(), clock, progress, vec![blocks.clone()]);
-    let measured = async {
-        Ok::<_, ControllerError>(
-            async {
-                furnish(&*store, nodes, size.others).await?;
-                let all = (0..nodes).flat_map(|node| (0..HELD).map(move |held| (node, held)));
-                let blocks = &*blocks;
-                let assigned =
-                    all.map(|(node, held)| assign(blocks, name(node), format!("held-{held}")));
-                try_join_all(assigned).await?;
-                let pairs = (0..callers).map(|caller| async move {
-                    let (node, handle) = (name(caller % nodes), format!("caller-{caller}"));
-                    repeat(each, async || {
-                        assign(blocks, node.clone(), handle.clone()).await?;
-                        release(blocks, &node, handle.clone()).await
-                    })
-                    .await
-                });
-                let pairs = try_join_all(pairs).await?;
-                let mut records = Vec::new();
-                for node in 0..nodes {
-                    let key = Key::cluster(Kind::IPHolder, name(node));
-                    records.extend(store.find::<IPHolderSpec>(&key, ReadAt::Latest).await?);
-                }
-                let bytes = records
-                    .first()
-                    .map(|record| record.to_object().map(|o| o.to_value().to_string().len()));
-                let bare = records
-                    .into_iter()
-                    .map(|record| bare(&*store, record, each));
-                let bare = try_join_all(bare).await?;
-                let firsts = firsts(&*store, blocks).await?;
-                Ok::<_, CliError>((pairs, bare, bytes.transpose(), firsts))
-            }
-            .await,
-        )
+    let (nodes, each) = (size.nodes.min(callers), Duration::from_secs(size.seconds));
+    let measured = async |blocks: &Blocks| {
+        furnish(&*store, nodes, size.others).await?;
+        let all = (0..nodes).flat_map(|node| (0..HELD).map(move |held| (node, held)));
+        let assigned = all.map(|(node, held)| assign(blocks, name(node), format!("held-{held}")));
+        try_join_all(assigned).await?;
+        let pairs = (0..callers).map(|caller| async move {
+            let (node, handle) = (name(caller % nodes), format!("caller-{caller}"));
+            repeat(each, async || {
+                assign(blocks, node.clone(), handle.clone()).await?;
+                release(blocks, &node, handle.clone()).await
+            })
+            .await
+        });
+        let pairs = try_join_all(pairs).await?;
+        let mut records = Vec::new();
+        for node in 0..nodes {
+            let key = Key::cluster(Kind::IPHolder, name(node));
+            records.extend(store.find::<IPHolderSpec>(&key, ReadAt::Latest).await?);
+        }
+        let bytes = records
+            .first()
+            .map(|record| record.to_object().map(|o| o.to_value().to_string().len()));
+        let bare = records
+            .into_iter()
+            .map(|record| bare(&*store, record, each));
+        let bare = try_join_all(bare).await?;
+        let firsts = firsts(&*store, blocks).await?;
+        Ok((pairs, bare, bytes.transpose(), firsts))
     };
-    let (pairs, bare, bytes, firsts) =
-        informer.during(measured).await.map_err(|e| failed(&e))??;
+    let (pairs, bare, bytes, firsts) = super::with_blocks(&store, measured).await?;
     let mut times: Vec<Duration> = pairs.into_iter().flatten().collect();
     times.sort_unstable();
     let seconds = each.as_secs_f64();
@@ -137,16 +121,9 @@ async fn run(store: Arc<dyn Store>, size: &BlocksSize, callers: usize) -> Result
         milliseconds(&times, 50) / 2.0,
         milliseconds(&times, 99) / 2.0,
         bare.iter().map(Vec::len).sum::<usize>() as f64 / seconds,
-        bytes.map_err(|e| failed(&e))?.unwrap_or_default(),
+        bytes.map_err(CliError::unavailable)?.unwrap_or_default(),
         milliseconds(&firsts, 50),
     ))
-}
-
-pub(super) fn failed(error: &dyn std::fmt::Display) -> CliError {
-    CliError::Ledger {
-        exit: Exit::Unavailable,
-        message: error.to_string(),
-    }
 }
 
 /// Does something until the time is over; how long each took.
@@ -201,8 +178,7 @@ pub(super) async fn furnish(
     nodes: usize,
     others: usize,
 ) -> Result<(), CliError> {
-    let mut pool = IPPool::default();
-    pool.metadata.name = format!("{NODES}pool");
+    let mut pool = IPPool::named("", &format!("{NODES}pool"));
     pool.spec.cidr = "10.0.0.0/8".to_owned();
     // No other node may use it.
     pool.spec.node_selector = LABEL.to_owned();
@@ -240,8 +216,7 @@ async fn take(
     let Some(cidr) = IpRange::new(Family::V4, first, first + 63) else {
         return Ok(());
     };
-    let mut block = IPBlock::default();
-    block.metadata.name = IPBlock::name_of(cidr);
+    let mut block = IPBlock::named("", &IPBlock::name_of(cidr));
     block.spec = IPBlockSpec {
         cidr: cidr.to_string(),
         pool: pool.clone(),
@@ -253,8 +228,7 @@ async fn take(
 }
 
 async fn register(store: &dyn Store, node: &str) -> Result<(), CliError> {
-    let mut object = Node::default();
-    object.metadata.name = node.to_owned();
+    let mut object = Node::named("", node);
     let label = (LABEL.to_owned(), String::new());
     object.metadata.labels.extend([label]);
     store.create_resource(&object).await?;
@@ -266,11 +240,7 @@ fn name(node: usize) -> String {
 }
 
 /// As a CNI plugin asks for a pod.
-pub(super) fn assign(
-    blocks: &Blocks,
-    node: String,
-    handle: String,
-) -> impl Future<Output = Result<(), CliError>> + Send + '_ {
+pub(super) async fn assign(blocks: &Blocks, node: String, handle: String) -> Result<(), CliError> {
     let attributes = [
         ("namespace", "a-namespace".to_owned()),
         ("pod", format!("{handle}-6d4cf56db6-x7k2p")),
@@ -279,19 +249,11 @@ pub(super) fn assign(
     let request = Assign {
         handle,
         counts: [1, 0],
-        attributes: attributes
-            .map(|(name, value)| (name.to_owned(), value))
-            .into_iter()
-            .collect::<BTreeMap<_, _>>(),
+        attributes: attributes.map(|(k, v)| (k.to_owned(), v)).into(),
         ..Assign::default()
     };
-    async move {
-        blocks
-            .ask(&node, Request::Assign(request))
-            .await
-            .map(|_| ())
-            .map_err(refused)
-    }
+    let reply = blocks.ask(&node, Request::Assign(request)).await;
+    reply.map(drop).map_err(CliError::unavailable)
 }
 
 pub(super) async fn release(blocks: &Blocks, node: &str, handle: String) -> Result<(), CliError> {
@@ -300,13 +262,6 @@ pub(super) async fn release(blocks: &Blocks, node: &str, handle: String) -> Resu
         ip: None,
         stamp: None,
     };
-    blocks
-        .ask(node, Request::Release(request))
-        .await
-        .map(|_| ())
-        .map_err(refused)
-}
-
-fn refused(error: Refused) -> CliError {
-    failed(&error)
+    let reply = blocks.ask(node, Request::Release(request)).await;
+    reply.map(drop).map_err(CliError::unavailable)
 }

@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use futures::{StreamExt, TryStreamExt};
 use ipledger_core::api::{IPAddressClaim, Key, Kind, Object};
 use ipledger_core::store::{
-    FieldSelector, ListOptions, Preconditions, ReadAt, Store, StoreError, WatchEvent, WatchFrom,
-    WatchOptions,
+    FieldSelector, ListOptions, Preconditions, ReadAt, Store, StoreError, StoreExt, WatchEvent,
+    WatchFrom, WatchOptions,
 };
 use ipledger_store_kube::{Cluster as Kubeconfig, KubeStore};
 use uuid::Uuid;
@@ -102,13 +102,9 @@ impl Cluster {
             let is_made = kind == Kind::IPAddress && class.is_some_and(|c| classes.contains(c));
             is_made || is_marked(object)
         };
-        let mut options = ListOptions {
-            limit: Some(PAGE),
-            ..ListOptions::default()
-        };
+        let mut pages = self.store.pages(kind, ListOptions::paged(PAGE));
         let mut found = 0;
-        loop {
-            let page = self.store.list(kind, &options).await?;
+        while let Some(page) = pages.next().await? {
             let ours = page.items.iter().filter(|o| is_ours(o));
             found += ours.clone().count();
             let going = ours.filter(|o| !o.metadata.is_deleting()).map(Object::key);
@@ -123,11 +119,8 @@ impl Cluster {
                 .buffer_unordered(AT_ONCE)
                 .try_collect::<()>()
                 .await?;
-            options.continue_token = page.continue_token;
-            if options.continue_token.is_none() {
-                return Ok(found);
-            }
         }
+        Ok(found)
     }
 
     /// Deletes what measurements have created until there is nothing left: a claim goes when its address
@@ -224,16 +217,12 @@ async fn refuse_another_core(
     namespace: &str,
     prefix: &str,
 ) -> Result<(), CliError> {
-    let mut claim = IPAddressClaim::default();
-    claim.metadata.name = prefix.to_owned();
-    claim.metadata.namespace = namespace.to_owned();
+    let mut claim = IPAddressClaim::named(namespace, prefix);
     let mark = (LABEL.to_owned(), prefix.to_owned());
     claim.metadata.labels.extend([mark]);
     claim.spec.class_name = prefix.to_owned();
     let key = claim.key();
-    store
-        .create(claim.to_object().map_err(StoreError::from)?)
-        .await?;
+    store.create_resource(&claim).await?;
     tokio::time::sleep(LOOK).await;
     let seen = store.get(&key, ReadAt::Latest).await;
     store.delete(&key, &Preconditions::default()).await?;

@@ -63,7 +63,10 @@ impl Bare {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
     }
+}
 
+#[async_trait]
+impl Probe for Bare {
     /// The store's transaction: put if the key is at this revision, else read it.
     async fn write(&self, row: Row) -> Result<(), CliError> {
         let expected = self.revisions().get(&row.name).copied().unwrap_or(0);
@@ -88,16 +91,5 @@ impl Bare {
         let revision = answer.header().map_or(0, |h| h.revision());
         self.revisions().insert(row.name, revision);
         Ok(())
-    }
-}
-
-#[async_trait]
-impl Probe for Bare {
-    async fn create(&self, row: Row) -> Result<(), CliError> {
-        self.write(row).await
-    }
-
-    async fn update(&self, row: Row) -> Result<(), CliError> {
-        self.write(row).await
     }
 }

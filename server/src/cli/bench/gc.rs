@@ -2,9 +2,7 @@
 //! addresses while it releases thousands.
 
 use std::cell::Cell;
-use std::fmt::Write as _;
 use std::future::pending;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -20,11 +18,11 @@ use ipledger_core::runtime::{
 };
 use ipledger_core::store::{MemoryStore, Preconditions, Store};
 
-use super::blocks::{NODES, assign, failed, furnish, release};
-use super::machine;
+use super::blocks::{NODES, assign, furnish, release};
 use super::subject::Subject;
+use super::{facts, machine};
+use crate::cli::args::GcSize;
 use crate::cli::exit::CliError;
-use crate::cli::folder::Folder;
 use crate::cli::output::Terminal;
 use crate::clock::SystemClock;
 
@@ -37,38 +35,21 @@ const CALLERS: usize = 8;
 /// How often everything is looked through.
 const LOOKS: usize = 3;
 
-/// The size of a run.
-#[derive(Clone, Debug)]
-pub(in crate::cli) struct GcSize {
-    /// Nodes that are looked through.
-    pub(in crate::cli) nodes: usize,
-    /// Nodes that are deleted.
-    pub(in crate::cli) gone: usize,
-    /// How long others assign before that.
-    pub(in crate::cli) before: Duration,
-    /// Where the throw-away ledger is.
-    pub(in crate::cli) folder: PathBuf,
-}
-
 /// Measures both, the second on this backend.
 pub(super) async fn measure(
     subject: &dyn Subject,
     size: &GcSize,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let folder = Folder::within(&size.folder, "bench")?;
-    let mut table = String::new();
-    let facts = machine::facts(folder.path())?;
-    for (name, value) in look(size.nodes).await.iter().chain(&facts) {
-        let _ = writeln!(table, "{name:<26}{value}");
-    }
-    terminal.print(&table)?;
+    let folder = super::folder(size.dir.as_deref())?;
+    let machine = machine::facts(folder.path())?;
+    let looked = look(size.nodes).await;
+    terminal.print(&facts(26, looked.into_iter().chain(machine)))?;
     let store = subject.open(folder.path()).await?;
-    let mut table = format!("\n{:<26}{}\n", "store", subject.name());
-    for (name, value) in collect(store, size).await? {
-        let _ = writeln!(table, "{name:<26}{value}");
-    }
-    terminal.print(&table)
+    let mut rows = vec![("store", subject.name())];
+    let collected = async |blocks: &Blocks| collect(&store, blocks, size).await;
+    rows.extend(super::with_blocks(&store, collected).await?);
+    terminal.print(&format!("\n{}", facts(26, rows)))
 }
 
 type Lines = Vec<(&'static str, String)>;
@@ -111,10 +92,7 @@ async fn look(nodes: usize) -> Lines {
 /// A node with its record and its pods.
 fn workloads(number: usize) -> Vec<Typed> {
     let name = format!("node-{number}");
-    let mut node = Node::default();
-    node.metadata.name.clone_from(&name);
-    let mut record = IPHolder::default();
-    record.metadata.name.clone_from(&name);
+    let (node, mut record) = (Node::named("", &name), IPHolder::named("", &name));
     record.metadata.uid.clone_from(&name);
     let first = (10 << 24) + number as u128 * 128;
     let blocks = [first, first + 64].into_iter();
@@ -130,9 +108,7 @@ fn workloads(number: usize) -> Vec<Typed> {
     let mut all = vec![Typed::from(node)];
     let ips = (0..HELD).filter_map(|held| Ip::from_number(Family::V4, first + held as u128));
     for (held, ip) in ips.enumerate() {
-        let mut pod = Pod::default();
-        pod.metadata.namespace = "a-namespace".to_owned();
-        pod.metadata.name = format!("pod-{number}-6d4cf56db6-{held}");
+        let mut pod = Pod::named("a-namespace", &format!("pod-{number}-6d4cf56db6-{held}"));
         pod.spec.node_name.clone_from(&name);
         pod.status.get_or_insert_default().pod_ips = vec![PodIp { ip: ip.to_string() }];
         let attributes = [
@@ -157,83 +133,67 @@ fn workloads(number: usize) -> Vec<Typed> {
 }
 
 /// Deletes nodes that have addresses, and releases them while others go on.
-async fn collect(store: Arc<dyn Store>, size: &GcSize) -> Result<Lines, CliError> {
-    let (clock, progress) = (Arc::new(SystemClock::new()), Progress::new());
-    let blocks = Arc::new(Blocks::new(store.clone(), clock.clone(), progress.clone()));
-    let informer = Informer::new(store.clone(), clock.clone(), progress, vec![blocks.clone()]);
-    let work = async {
-        let result = async {
-            furnish(&*store, CALLERS + size.gone, 0).await?;
-            let gone = (CALLERS..CALLERS + size.gone).map(|node| format!("{NODES}{node}"));
-            let gone: Vec<String> = gone.collect();
-            for node in &gone {
-                let all = (0..LEFT).map(|n| assign(&blocks, node.clone(), format!("left-{n}")));
-                try_join_all(all).await?;
+async fn collect(
+    store: &Arc<dyn Store>,
+    blocks: &Blocks,
+    size: &GcSize,
+) -> Result<Lines, CliError> {
+    furnish(&**store, CALLERS + size.gone, 0).await?;
+    let gone = (CALLERS..CALLERS + size.gone).map(|node| format!("{NODES}{node}"));
+    let gone: Vec<String> = gone.collect();
+    for node in &gone {
+        let all = (0..LEFT).map(|n| assign(blocks, node.clone(), format!("left-{n}")));
+        try_join_all(all).await?;
+    }
+    let (is_over, count) = (Cell::new(false), Cell::new(0_usize));
+    let callers = join_all((0..CALLERS).map(|caller| {
+        let node = format!("{NODES}{caller}");
+        let (is_over, count) = (&is_over, &count);
+        async move {
+            while !is_over.get() {
+                assign(blocks, node.clone(), "caller".to_owned()).await?;
+                release(blocks, &node, "caller".to_owned()).await?;
+                count.update(|count| count + 2);
             }
-            let (is_over, count) = (Cell::new(false), Cell::new(0_usize));
-            let callers = join_all((0..CALLERS).map(|caller| {
-                let (node, blocks) = (format!("{NODES}{caller}"), &blocks);
-                let (is_over, count) = (&is_over, &count);
-                async move {
-                    while !is_over.get() {
-                        assign(blocks, node.clone(), "caller".to_owned()).await?;
-                        release(blocks, &node, "caller".to_owned()).await?;
-                        count.update(|count| count + 2);
-                    }
-                    Ok::<_, CliError>(())
-                }
-            }));
-            let measured = async {
-                let rate = |requests: usize, since: Instant| {
-                    requests as f64 / since.elapsed().as_secs_f64()
-                };
-                // The collector is there all the time: what it costs to follow the ledger is no cost of collecting.
-                let deleted = async {
-                    let began = Instant::now();
-                    tokio::time::sleep(size.before).await;
-                    let alone = rate(count.get(), began);
-                    for node in &gone {
-                        let node = Key::cluster(Kind::Node, node);
-                        store.delete(&node, &Preconditions::default()).await?;
-                    }
-                    Ok::<_, CliError>((alone, count.get(), Instant::now()))
-                };
-                let collected = run_collector(&store, size.gone);
-                let (deleted, collected) = futures::future::join(deleted, collected).await;
-                let (alone, before, began) = deleted?;
-                collected?;
-                let lines = vec![
-                    (
-                        "left behind",
-                        format!(
-                            "{} addresses on {} deleted nodes",
-                            size.gone * LEFT,
-                            size.gone
-                        ),
-                    ),
-                    (
-                        "released after",
-                        format!("{:.2} s", began.elapsed().as_secs_f64()),
-                    ),
-                    (
-                        "assigned meanwhile",
-                        format!(
-                            "{:.0} requests a second, {:.0} before",
-                            rate(count.get() - before, began),
-                            alone
-                        ),
-                    ),
-                ];
-                is_over.set(true);
-                Ok::<_, CliError>(lines)
-            };
-            let (callers, lines) = futures::future::join(callers, measured).await;
-            callers.into_iter().collect::<Result<(), CliError>>()?;
-            lines
+            Ok::<_, CliError>(())
+        }
+    }));
+    let measured = async {
+        let rate =
+            |requests: usize, since: Instant| requests as f64 / since.elapsed().as_secs_f64();
+        // The collector is there all the time: what it costs to follow the ledger is no cost of collecting.
+        let deleted = async {
+            let began = Instant::now();
+            tokio::time::sleep(Duration::from_secs(size.seconds)).await;
+            let alone = rate(count.get(), began);
+            for node in &gone {
+                let node = Key::cluster(Kind::Node, node);
+                store.delete(&node, &Preconditions::default()).await?;
+            }
+            Ok::<_, CliError>((alone, count.get(), Instant::now()))
         };
-        Ok(result.await)
+        let collected = run_collector(store, size.gone);
+        let (deleted, collected) = futures::future::join(deleted, collected).await;
+        let (alone, before, began) = deleted?;
+        collected?;
+        let left = format!(
+            "{} addresses on {} deleted nodes",
+            size.gone * LEFT,
+            size.gone
+        );
+        let (after, meanwhile) = (began.elapsed(), rate(count.get() - before, began));
+        let assigned = format!("{meanwhile:.0} requests a second, {alone:.0} before");
+        let lines = vec![
+            ("left behind", left),
+            ("released after", format!("{:.2} s", after.as_secs_f64())),
+            ("assigned meanwhile", assigned),
+        ];
+        is_over.set(true);
+        Ok::<_, CliError>(lines)
     };
-    informer.during(work).await.map_err(|e| failed(&e))?
+    let (callers, lines) = futures::future::join(callers, measured).await;
+    callers.into_iter().collect::<Result<(), CliError>>()?;
+    lines
 }
 
 /// Runs a new collector until nothing is left of so many nodes.
@@ -264,7 +224,7 @@ async fn run_collector(store: &Arc<dyn Store>, gone: usize) -> Result<(), CliErr
         }
     };
     tokio::select! {
-        ended = informer.during(controller.run(pending())) => ended.map(|_| ()).map_err(|e| failed(&e)),
+        ended = informer.during(controller.run(pending())) => ended.map(|_| ()).map_err(CliError::unavailable),
         () = done => Ok(()),
     }
 }

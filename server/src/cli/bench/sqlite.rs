@@ -11,7 +11,7 @@ use sqlx::{ConnectOptions as _, Connection as _};
 use tokio::sync::{mpsc, oneshot};
 
 use super::subject::{Probe, Row, Subject};
-use crate::cli::exit::{CliError, Exit};
+use crate::cli::exit::CliError;
 
 /// Callers that wait for the probe's queue at most.
 const QUEUE: usize = 1_024;
@@ -52,7 +52,7 @@ impl Subject for Sqlite {
             .filename(path)
             .synchronous(SqliteSynchronous::Full)
             .disable_statement_logging();
-        let connection = options.connect().await.map_err(|e| failed(&e))?;
+        let connection = options.connect().await.map_err(failure)?;
         let (queue, rows) = mpsc::channel(QUEUE);
         tokio::spawn(drain(connection, rows));
         Ok(Arc::new(Queue(queue)))
@@ -63,26 +63,13 @@ type Waiting = (Row, oneshot::Sender<Result<(), String>>);
 
 struct Queue(mpsc::Sender<Waiting>);
 
-impl Queue {
-    async fn write(&self, row: Row) -> Result<(), CliError> {
-        let ended = |_| "the probe has ended".to_owned();
-        let (reply, written) = oneshot::channel();
-        let result = match self.0.send((row, reply)).await {
-            Ok(()) => written.await.map_err(|e| ended(e.to_string())),
-            Err(e) => Err(ended(e.to_string())),
-        };
-        result.and_then(|written| written).map_err(failure)
-    }
-}
-
 #[async_trait]
 impl Probe for Queue {
-    async fn create(&self, row: Row) -> Result<(), CliError> {
-        self.write(row).await
-    }
-
-    async fn update(&self, row: Row) -> Result<(), CliError> {
-        self.write(row).await
+    async fn write(&self, row: Row) -> Result<(), CliError> {
+        let ended = || failure("the probe has ended");
+        let (reply, written) = oneshot::channel();
+        self.0.send((row, reply)).await.map_err(|_| ended())?;
+        written.await.map_err(|_| ended())?.map_err(failure)
     }
 }
 
@@ -146,13 +133,6 @@ async fn write(
     sqlx::query("COMMIT").execute(connection).await.map(|_| ())
 }
 
-fn failed(error: &sqlx::Error) -> CliError {
-    failure(error.to_string())
-}
-
-fn failure(reason: String) -> CliError {
-    CliError::Ledger {
-        exit: Exit::Unavailable,
-        message: format!("the probe cannot write: {reason}"),
-    }
+fn failure(reason: impl std::fmt::Display) -> CliError {
+    CliError::unavailable(format!("the probe cannot write: {reason}"))
 }

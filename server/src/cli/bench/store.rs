@@ -2,9 +2,7 @@
 //! same rows cost without the store.
 
 use std::collections::HashMap;
-use std::fmt::Write as _;
 use std::future::Future;
-use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -19,134 +17,25 @@ use serde_json::{Map, json};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::blocks::BlocksSize;
-use super::gc::GcSize;
 use super::machine;
 use super::milliseconds;
-use super::sqlite::Sqlite;
 use super::subject::{Probe, Row, Subject};
+use crate::cli::args::StoreSize;
 use crate::cli::exit::CliError;
 use crate::cli::folder::Folder;
-#[cfg(feature = "kube")]
-use crate::cli::idle_cluster::IdleCluster;
 use crate::cli::output::Terminal;
-#[cfg(feature = "etcd")]
-use crate::cli::prefix::Prefix;
-use crate::ledger::Location;
 
 /// A measurement that has not done all its writes by then ends with those that it has done.
 const AT_MOST: Duration = Duration::from_secs(20);
 /// An event that is not there by then has been lost.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The size of a run.
-#[derive(Clone, Debug)]
-pub(in crate::cli) struct StoreSize {
-    /// Callers that write at once, at least one; each number is a measurement of its own.
-    pub(in crate::cli) writers: Vec<usize>,
-    /// Objects to create, and then to update, in each; more than eight million have no names.
-    pub(in crate::cli) writes: usize,
-    /// Where the throw-away ledgers are.
-    pub(in crate::cli) folder: PathBuf,
-}
-
-/// Measures the store of a ledger, SQLite if none is named. That ledger itself is left alone.
-///
-/// # Errors
-/// The folder cannot be written; a write failed; a watch has lost an event; there is no such store.
-pub(in crate::cli) async fn store(
-    beside: Option<Location>,
-    size: &StoreSize,
-    terminal: &mut Terminal,
-) -> Result<(), CliError> {
-    on(beside, async |subject| {
-        measure(subject, size, terminal).await
-    })
-    .await
-}
-
-/// Measures the blocks of a ledger, on the same stores.
-///
-/// # Errors
-/// As [`store`].
-pub(in crate::cli) async fn blocks(
-    beside: Option<Location>,
-    size: &BlocksSize,
-    terminal: &mut Terminal,
-) -> Result<(), CliError> {
-    on(beside, async |subject| {
-        let open = async |folder: &Path| subject.open(folder).await;
-        super::blocks::measure(subject.name(), open, size, terminal).await
-    })
-    .await
-}
-
-/// Measures the collector of blocks, on the same stores.
-///
-/// # Errors
-/// As [`store`].
-pub(in crate::cli) async fn gc(
-    beside: Option<Location>,
-    size: &GcSize,
-    terminal: &mut Terminal,
-) -> Result<(), CliError> {
-    on(beside, async |subject| {
-        super::gc::measure(subject, size, terminal).await
-    })
-    .await
-}
-
-/// Measures the blocks of a Kubernetes cluster, as its agents assign them.
-///
-/// # Errors
-/// Somebody uses blocks there; it does not answer.
-#[cfg(feature = "kube")]
-pub(in crate::cli) async fn blocks_in_cluster(
-    cluster: ipledger_store_kube::Cluster,
-    size: &BlocksSize,
-    terminal: &mut Terminal,
-) -> Result<(), CliError> {
-    let idle = IdleCluster::open(&cluster, super::blocks::NODES).await?;
-    let open = async |_: &Path| {
-        idle.clear().await?;
-        Ok(idle.store())
-    };
-    let measured = super::blocks::measure("kubernetes".to_owned(), open, size, terminal).await;
-    idle.clear().await?;
-    measured
-}
-
-/// Does something with the store beside this ledger, SQLite if none is named.
-async fn on(
-    beside: Option<Location>,
-    measure: impl AsyncFnOnce(&dyn Subject) -> Result<(), CliError>,
-) -> Result<(), CliError> {
-    match beside {
-        None => measure(&Sqlite).await,
-        Some(Location::File(file)) => Err(CliError::Usage(format!(
-            "{}: name the folder of a ledger file with --dir",
-            file.display()
-        ))),
-        #[cfg(feature = "etcd")]
-        Some(Location::Etcd(etcd)) => {
-            let prefix = Prefix::within(&etcd, "bench").await?;
-            let subject = super::etcd::Etcd(prefix);
-            let measured = measure(&subject).await;
-            subject.0.clear().await?;
-            measured
-        }
-        #[cfg(not(feature = "etcd"))]
-        Some(Location::Etcd(_)) => Err(crate::ledger::not_built().into()),
-    }
-}
-
-async fn measure(
+pub(super) async fn measure(
     subject: &dyn Subject,
     size: &StoreSize,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let outer = Folder::within(&size.folder, "bench")?;
-    let mut head = String::new();
+    let outer = super::folder(size.dir.as_deref())?;
     let facts = machine::facts(outer.path())?;
     let example = row(0, 0).body.len();
     let size_of_work = format!(
@@ -158,9 +47,7 @@ async fn measure(
         AT_MOST.as_secs(),
     );
     let named = [("store", subject.name()), ("work", size_of_work)];
-    for (name, value) in named.iter().chain(&facts) {
-        let _ = writeln!(head, "{name:<16}{value}");
-    }
+    let head = super::facts(16, named.into_iter().chain(facts));
     terminal.print(&format!("{head}\n{HEADER}"))?;
     if ["tmpfs", "ramfs"].contains(&machine::file_system(outer.path()).as_str()) {
         terminal.warn("this folder is in memory, where nothing is synced; choose one with --dir");
@@ -229,16 +116,17 @@ async fn run(
         objects: (0..writes).map(|_| Mutex::default()).collect(),
         answered: Mutex::default(),
     });
-    let alone = Arc::new(Rows {
-        probe: subject.probe(folder.path()).await?,
-        creates: (0..writes).map(|n| row(n, 0)).collect(),
-        updates: (0..writes).map(|n| row(n, 1)).collect(),
+    let probe = subject.probe(folder.path()).await?;
+    let [new, changed] = [0, 1].map(|generation| {
+        let rows = (0..writes).map(|n| row(n, generation)).collect();
+        let probe = Arc::clone(&probe);
+        Arc::new(Rows { probe, rows })
     });
     // One after the other in each part, so that a slow minute of the machine hits both.
     let creates = each(&ours, writers, writes, Ledger::create).await?;
-    let raw_creates = each(&alone, writers, writes, Rows::create).await?;
+    let raw_creates = each(&new, writers, writes, Rows::write).await?;
     let updates = each(&ours, writers, creates.done(), Ledger::update).await?;
-    let raw_updates = each(&alone, writers, raw_creates.done(), Rows::update).await?;
+    let raw_updates = each(&changed, writers, raw_creates.done(), Rows::write).await?;
     let events = events(&ours, writers, watched(writes).min(updates.done())).await?;
     Ok(Measured {
         creates,
@@ -403,21 +291,13 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// The same rows without a store.
 struct Rows {
     probe: Arc<dyn Probe>,
-    creates: Vec<Row>,
-    updates: Vec<Row>,
+    rows: Vec<Row>,
 }
 
 impl Rows {
-    async fn create(self: Arc<Self>, n: usize) -> Result<(), CliError> {
-        match self.creates.get(n) {
-            Some(row) => self.probe.create(row.clone()).await,
-            None => Ok(()),
-        }
-    }
-
-    async fn update(self: Arc<Self>, n: usize) -> Result<(), CliError> {
-        match self.updates.get(n) {
-            Some(row) => self.probe.update(row.clone()).await,
+    async fn write(self: Arc<Self>, n: usize) -> Result<(), CliError> {
+        match self.rows.get(n) {
+            Some(row) => self.probe.write(row.clone()).await,
             None => Ok(()),
         }
     }
@@ -490,9 +370,11 @@ mod tests {
         let size = StoreSize {
             writers: vec![1, 3],
             writes: 10,
-            folder: folder.path().to_owned(),
+            dir: Some(folder.path().to_owned()),
         };
-        store(None, &size, &mut terminal).await.unwrap();
+        measure(&super::super::sqlite::Sqlite, &size, &mut terminal)
+            .await
+            .unwrap();
         let text = out.text();
         assert!(
             text.contains("10 creates, 10 updates and 3 watched updates"),

@@ -25,11 +25,8 @@ pub(super) trait Subject {
 /// rule is applied, nobody watches.
 #[async_trait]
 pub(super) trait Probe: Send + Sync {
-    /// Writes a new object. Returns when it is on disk.
-    async fn create(&self, row: Row) -> Result<(), CliError>;
-
-    /// Writes the next state of an object that it has created.
-    async fn update(&self, row: Row) -> Result<(), CliError>;
+    /// Writes a new object, or the next state of one that it has written. Returns when it is on disk.
+    async fn write(&self, row: Row) -> Result<(), CliError>;
 }
 
 /// One object as a row.

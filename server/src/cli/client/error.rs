@@ -139,29 +139,25 @@ impl ClientError {
 }
 
 /// What the API calls `Status`.
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(default)]
 pub(super) struct WireStatus {
-    #[serde(default)]
     code: u16,
-    #[serde(default)]
     reason: String,
-    #[serde(default)]
     message: String,
-    #[serde(default)]
     details: WireDetails,
 }
 
 #[derive(Default, Deserialize)]
+#[serde(default)]
 struct WireDetails {
-    #[serde(default)]
     causes: Vec<WireCause>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(default)]
 struct WireCause {
-    #[serde(default)]
     field: String,
-    #[serde(default)]
     message: String,
 }
 

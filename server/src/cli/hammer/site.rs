@@ -219,8 +219,7 @@ impl Site {
 
     async fn make_anew(&self, spec: IPPoolSpec) -> Result<(), CliError> {
         self.delete(&Key::cluster(Kind::IPPool, POOLS[2])).await?;
-        let mut pool = IPPool::default();
-        pool.metadata.name = POOLS[2].to_owned();
+        let mut pool = IPPool::named("", POOLS[2]);
         pool.spec = spec;
         self.create(&pool).await
     }
@@ -228,8 +227,7 @@ impl Site {
     /// Makes a node known.
     pub(super) async fn register(&self, node: &str) -> Result<(), CliError> {
         let half = node.ends_with(['1', '3', '5', '7', '9']);
-        let mut object = Node::default();
-        object.metadata.name = node.to_owned();
+        let mut object = Node::named("", node);
         let label = (HALF.to_owned(), u8::from(half).to_string());
         object.metadata.labels.extend([label]);
         self.create(&object).await?;
@@ -242,9 +240,7 @@ impl Site {
         if !self.has_pods {
             return Ok(());
         }
-        let mut pod = Pod::default();
-        pod.metadata.namespace = NAMESPACE.to_owned();
-        pod.metadata.name = name.to_owned();
+        let mut pod = Pod::named(NAMESPACE, name);
         pod.spec.node_name = node.to_owned();
         self.create(&pod).await
     }
