@@ -21,6 +21,18 @@ pub fn orphan(aws: &Account, site: &Site) -> String {
     id
 }
 
+/// The answer to the allocation for the claim `web` is lost, the provider does not show the reservation yet, the driver
+/// is killed, and the claim is deleted.
+fn delete_a_claim_after_a_lost_answer(aws: &Account, site: &Site) {
+    aws.lag(Duration::from_secs(3600));
+    aws.plan(|call| (call.action == "AllocateAddress").then(|| Fault::Lose(Box::new(|| ()))));
+    let driver = site.drive_aws(aws, "--provider-delay 1h");
+    site.claim("web", "keep");
+    site.until_reason(IPAddressClaim, "web", "ProviderUnavailable");
+    drop(driver);
+    site.delete(IPAddressClaim, "web");
+}
+
 #[test]
 fn retain_keeps_the_reservation_until_its_address_is_deleted_even_without_the_class() {
     let (aws, site) = (account(), Site::for_aws());
@@ -197,13 +209,7 @@ fn under_retain_an_orphan_is_swept_only_if_the_driver_has_seen_its_claim() {
     );
     // As after a restore from a backup that is older than the claim.
     let forgotten = orphan(&aws, &site);
-    aws.lag(Duration::from_secs(3600));
-    aws.plan(|call| (call.action == "AllocateAddress").then(|| Fault::Lose(Box::new(|| ()))));
-    let driver = site.drive_aws(&aws, "--provider-delay 1h");
-    site.claim("web", "keep");
-    site.until_reason(IPAddressClaim, "web", "ProviderUnavailable");
-    drop(driver);
-    site.delete(IPAddressClaim, "web");
+    delete_a_claim_after_a_lost_answer(&aws, &site);
     site.delete(IPAddressClass, "keep");
     let _driver = site.drive_aws(&aws, QUICK);
     // The provider is slower than the driver was told.
@@ -218,13 +224,7 @@ fn under_retain_an_orphan_is_swept_only_if_the_driver_has_seen_its_claim() {
 #[test]
 fn a_claim_that_is_deleted_after_a_lost_answer_stays_until_its_reservation_is_released() {
     let (aws, site) = (account(), Site::for_aws());
-    aws.lag(Duration::from_secs(3600));
-    aws.plan(|call| (call.action == "AllocateAddress").then(|| Fault::Lose(Box::new(|| ()))));
-    let driver = site.drive_aws(&aws, "--provider-delay 1h");
-    site.claim("web", "keep");
-    site.until_reason(IPAddressClaim, "web", "ProviderUnavailable");
-    drop(driver);
-    site.delete(IPAddressClaim, "web");
+    delete_a_claim_after_a_lost_answer(&aws, &site);
     aws.hide(&aws.ids()[0], Duration::ZERO);
     aws.plan(|call| {
         (call.action == "ReleaseAddress").then_some(Fault::Refuse(403, "UnauthorizedOperation"))

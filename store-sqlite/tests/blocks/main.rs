@@ -13,7 +13,7 @@ mod assign;
 mod ground;
 #[path = "../../../core/tests/blocks/histories.rs"]
 mod histories;
-#[path = "../../../core/tests/blocks/leaks.rs"]
+#[path = "../../../core/tests/blocks/leaks/mod.rs"]
 mod leaks;
 #[path = "../../../core/tests/blocks/rest.rs"]
 mod rest;

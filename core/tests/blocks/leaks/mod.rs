@@ -1,5 +1,9 @@
 //! What becomes of addresses whose workload is gone, and of those that only look so.
 
+mod blocks;
+mod lists;
+mod scale;
+
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
@@ -230,29 +234,6 @@ async fn a_handle_that_was_assigned_again_is_a_leak_for_the_whole_grace_again() 
 }
 
 #[tokio::test]
-async fn of_many_deleted_nodes_one_that_cannot_be_cleaned_stops_no_other() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        for i in 3..15 {
-            w.node(&format!("n{i}")).await;
-        }
-        for i in 1..15 {
-            gc.assign(&format!("n{i}"), &format!("p{i}")).await;
-        }
-        let odd = with_attributes(ask("odd", 1, 0), &[("type", "of somebody else")]);
-        w.assign("n7", odd).await.unwrap();
-        for i in 1..15 {
-            gc.delete(&node(&format!("n{i}"))).await;
-        }
-        gc.scan().await;
-        assert_eq!(gc.held().await, 1);
-        assert_eq!(w.names(Kind::IPHolder).await, ["n7"]);
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 1);
-    })
-    .await;
-}
-
-#[tokio::test]
 async fn an_address_on_a_deleted_node_does_not_wait_for_the_next_pod_of_its_name() {
     with(POOLS, async |w| {
         let gc = Gc::of(w).await;
@@ -339,74 +320,6 @@ async fn a_pod_that_has_ended_holds_nothing() {
 }
 
 #[tokio::test]
-async fn blocks_that_stay_empty_go_back_and_a_node_keeps_one() {
-    with(&[("10.0.0.0/24", 31)], async |w| {
-        let gc = Gc::of(w).await;
-        for i in 0..15 {
-            let ip = gc.assign("n1", &format!("p{i}")).await;
-            gc.run(&format!("p{i}"), "n1", &[&ip]).await;
-        }
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 8);
-        for i in 4..15 {
-            w.release("n1", &format!("p{i}")).await;
-        }
-        gc.scan_after(GRACE - 1).await;
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 8);
-        gc.scan_after(1).await;
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 2);
-        for i in 0..4 {
-            w.release("n1", &format!("p{i}")).await;
-        }
-        gc.scan_after(10 * GRACE).await;
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 1);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_node_that_is_moved_from_another_address_management_keeps_its_empty_blocks() {
-    with(&[("10.0.0.0/24", 31)], async |w| {
-        let gc = Gc::of(w).await;
-        for i in 0..4 {
-            gc.assign("n1", &format!("p{i}")).await;
-        }
-        let mark = |label: bool| {
-            move |node: &mut Node| {
-                let migrating = "ipam.local.sdn.cozystack.io/migrating".to_owned();
-                node.metadata.labels.remove(&migrating);
-                if label {
-                    node.metadata.labels.insert(migrating, String::new());
-                }
-                true
-            }
-        };
-        let part = Part::Main;
-        w.store
-            .update_with(&node("n1"), part, mark(true))
-            .await
-            .unwrap();
-        for i in 0..4 {
-            w.release("n1", &format!("p{i}")).await;
-        }
-        gc.scan_after(3 * GRACE).await;
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 2);
-        w.store
-            .update_with(&node("n1"), part, mark(false))
-            .await
-            .unwrap();
-        gc.scan_after(GRACE - 1).await;
-        assert_eq!(
-            w.names(Kind::IPBlock).await.len(),
-            2,
-            "the time begins anew"
-        );
-        gc.scan_after(1).await;
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 1);
-    })
-    .await;
-}
-
-#[tokio::test]
 async fn one_pass_cleans_a_deleted_node_of_pods_tunnels_and_blocks() {
     with(POOLS, async |w| {
         let gc = Gc::of(w).await;
@@ -474,88 +387,6 @@ async fn list_on(w: &World, name: &str, ips: &[&str]) {
 }
 
 #[tokio::test]
-async fn what_a_host_has_not_listed_stays_until_its_next_list() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        let old = w.one("n1", "old").await;
-        let restarts = w.one("n1", "restarts").await;
-        list(w, &[&old, &restarts]).await;
-        list(w, &[&old]).await;
-        gc.scan_after(2 * GRACE).await;
-        w.label("n1", "zone", "a").await;
-        gc.scan().await;
-        assert_eq!(gc.held().await, 2, "a label says nothing of what lives");
-        list(w, &[&old, &restarts]).await;
-        gc.scan().await;
-        assert_eq!(gc.held().await, 2);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_block_that_was_given_up_and_not_deleted_goes_although_nobody_asks() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        w.one("n1", "a").await;
-        w.release("n1", "a").await;
-        w.edit::<IPHolderSpec>("n1", |record| {
-            let block = record.blocks.remove(0);
-            record.leaving.insert(block.uid.clone(), block);
-        })
-        .await;
-        gc.scan_after(59).await;
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 1);
-        gc.scan_after(1).await;
-        assert_eq!(w.names(Kind::IPBlock).await, [""; 0]);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_block_that_no_record_lists_goes_with_its_node() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        let mut block = IPBlock::default().spec;
-        (block.cidr, block.holder) = ("10.0.0.16/28".to_owned(), "n1".to_owned());
-        block.pool.name = "p0".to_owned();
-        w.create("10-0-0-16-28", block).await;
-        gc.scan_after(GRACE).await;
-        assert_eq!(
-            w.names(Kind::IPBlock).await.len(),
-            1,
-            "its node may be about to list it"
-        );
-        gc.delete(&node("n1")).await;
-        gc.scan().await;
-        assert_eq!(w.names(Kind::IPBlock).await, [""; 0]);
-        assert_eq!(w.names(Kind::IPHolder).await, [""; 0]);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn what_a_host_does_not_list_goes_back_unless_it_was_assigned_since_the_list_before() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        let old = w.one("n1", "old").await;
-        w.one("n1", "gone").await;
-        let list = async |ips: &[&str]| list(w, ips).await;
-        list(&[&old]).await;
-        gc.scan_after(2 * GRACE).await;
-        assert_eq!(gc.held().await, 2, "the first list counts for nothing");
-        let new = w.one("n1", "new").await;
-        list(&[&old]).await;
-        gc.scan_after(2 * GRACE).await;
-        assert_eq!(gc.held().await, 3, "nobody has looked since");
-        list(&[&old, &new]).await;
-        gc.scan().await;
-        let held: Vec<String> = w.held().await.into_values().collect();
-        assert_eq!(held, ["n1/old", "n1/new"]);
-    })
-    .await;
-}
-
-#[tokio::test]
 async fn without_a_grace_only_deleted_nodes_lose_addresses() {
     with(POOLS, async |w| {
         let gc = Gc::of(w).await;
@@ -588,27 +419,6 @@ async fn a_released_address_is_free_when_it_has_rested_although_nobody_asks() {
         assert_eq!(w.holder("n1").await.unwrap().spec.cooling.len(), 1);
         gc.scan_after(1).await;
         assert!(w.holder("n1").await.unwrap().spec.cooling.is_empty());
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn nothing_is_written_or_remembered_when_nothing_leaks() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        let ip = gc.assign("n1", "web").await;
-        gc.run("web", "n1", &[&ip]).await;
-        gc.scan().await;
-        let revision = w.store.barrier(Kind::IPHolder).await.unwrap();
-        gc.scan_after(10 * GRACE).await;
-        assert_eq!(w.store.barrier(Kind::IPHolder).await.unwrap(), revision);
-        w.blocks.ask("n1", Request::Vacate).await.unwrap();
-        gc.delete(&node("n1")).await;
-        gc.delete(&node("n2")).await;
-        gc.delete(&Key::pod("default", "web")).await;
-        gc.scan().await;
-        gc.scan().await;
-        assert!(gc.collector.is_empty());
     })
     .await;
 }
@@ -672,63 +482,6 @@ async fn whoever_looks_after_a_node_or_a_pool_is_told_how_much_was_released() {
 }
 
 #[tokio::test]
-async fn many_leaks_of_a_node_cost_as_many_requests_as_one() {
-    with(&[("10.0.0.0/16", 24)], async |w| {
-        let gc = Gc::of(w).await;
-        let mut costs = Vec::new();
-        for (name, count) in [("n1", 1), ("n2", 200)] {
-            for i in 0..count {
-                gc.assign(name, &format!("p{i}")).await;
-            }
-            gc.delete(&node(name)).await;
-            let before = gc.requests();
-            gc.scan().await;
-            costs.push(gc.requests() - before);
-            assert_eq!(gc.held().await, 0);
-        }
-        assert_eq!(costs[0], costs[1]);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_list_takes_nothing_that_another_host_lists_or_that_it_cannot_know_of() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        let moved = w.one("n1", "moved").await;
-        let guest = with_attributes(
-            ask("guest", 1, 0),
-            &[("vm", "db"), ("namespace", "default")],
-        );
-        w.assign("n1", guest).await.unwrap();
-        gc.assign("n1", "default/misspelt").await;
-        for (elsewhere, held) in [(moved.as_str(), 3), ("192.0.2.2", 2)] {
-            for _ in 0..4 {
-                list(w, &["192.0.2.1"]).await;
-                list_on(w, "n2", &[elsewhere]).await;
-                gc.scan_after(GRACE).await;
-            }
-            assert_eq!(gc.held().await, held);
-        }
-        assert!(gc.collector.kept("n1")["default/misspelt"].contains("no valid name"));
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_host_that_sends_no_more_lists_is_named() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        list(w, &[&w.one("n1", "web").await]).await;
-        gc.scan().await;
-        assert!(gc.collector.silent().is_empty());
-        w.clock.advance(10 * GRACE);
-        assert_eq!(gc.collector.silent(), ["n1"], "its timer has stopped");
-    })
-    .await;
-}
-
-#[tokio::test]
 async fn a_workload_that_lived_between_two_passes_has_its_whole_grace() {
     with(POOLS, async |w| {
         let gc = Gc::of(w).await;
@@ -742,20 +495,6 @@ async fn a_workload_that_lived_between_two_passes_has_its_whole_grace() {
         assert_eq!(gc.held().await, 1);
         gc.scan_after(1).await;
         assert_eq!(gc.held().await, 0);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_block_that_was_taken_and_never_listed_goes_although_its_node_lives() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        w.one("n1", "a").await;
-        w.release("n1", "a").await;
-        w.edit::<IPHolderSpec>("n1", |record| record.blocks.clear())
-            .await;
-        gc.scan_after(60).await;
-        assert_eq!(w.names(Kind::IPBlock).await, [""; 0]);
     })
     .await;
 }
@@ -808,87 +547,6 @@ async fn a_node_pod_or_configuration_that_cannot_be_read_is_not_gone() {
         })
         .await;
     }
-}
-
-#[tokio::test]
-async fn hundreds_of_deleted_nodes_are_cleaned_in_one_scan_although_one_fails() {
-    with(&[("10.0.0.0/16", 28)], async |w| {
-        let gc = Gc::of(w).await;
-        for i in 0..3 * HISTORIES {
-            let name = format!("gone-{i}");
-            w.node(&name).await;
-            gc.assign(&name, "dead").await;
-            gc.delete(&node(&name)).await;
-        }
-        let stuck = Key::cluster(Kind::IPHolder, "gone-1");
-        damage(w, &stuck).await;
-        w.caught_up().await;
-        for key in gc.collector.all_keys() {
-            // The collector paces itself.
-            w.clock.advance(1);
-            let pass = gc.collector.reconcile(&key).await;
-            // The work queue retries a failed pass with back-off.
-            assert_eq!(matches!(pass.next, Next::Failed(_)), key == stuck, "{key}");
-        }
-        assert_eq!(w.names(Kind::IPHolder).await, ["gone-1"]);
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 1);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn nothing_is_remembered_of_thousands_of_nodes_blocks_and_pods_that_came_and_went() {
-    let is_long = std::env::var_os("IPLEDGER_LONG_SEARCH").is_some();
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        let mut there = vec!["n1".to_owned(), "n2".to_owned()];
-        for i in 0..if is_long { 10_000 } else { HISTORIES } {
-            let name = format!("node-{i}");
-            w.node(&name).await;
-            let ip = gc.assign(&name, &name).await;
-            gc.run(&name, &name, &[&ip]).await;
-            there.push(name.clone());
-            gc.delete(&Key::pod("default", name)).await;
-            // Not in the order in which they came.
-            let gone = there.swap_remove(i as usize * 7 % there.len());
-            gc.delete(&node(&gone)).await;
-            gc.scan_after(1).await;
-        }
-        for name in there {
-            gc.delete(&node(&name)).await;
-        }
-        gc.scan_after(1).await;
-        assert!(gc.collector.is_empty());
-        assert_eq!(w.names(Kind::IPBlock).await, [""; 0]);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_node_whose_blocks_are_full_of_leaks_assigns_again_once_they_are_collected() {
-    with(&[("10.0.0.0/24", 31)], async |w| {
-        let gc = Gc::in_cluster(w).await;
-        for i in 0..40 {
-            gc.assign("n1", &format!("dead-{i}")).await;
-        }
-        assert!(w.assign("n1", ask("next", 1, 0)).await.is_err());
-        gc.scan_after(GRACE).await;
-        w.one("n1", "next").await;
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_node_keeps_its_last_block_of_each_family() {
-    with(POOLS, async |w| {
-        let gc = Gc::of(w).await;
-        w.assign("n1", ask("both", 1, 1)).await.unwrap();
-        w.assign("n1", ask("six", 0, 1)).await.unwrap();
-        w.release("n1", "both").await;
-        gc.scan_after(10 * GRACE).await;
-        assert_eq!(w.names(Kind::IPBlock).await.len(), 2);
-    })
-    .await;
 }
 
 #[tokio::test]
