@@ -1,8 +1,9 @@
 //! The chart: rendered, installed, upgraded.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use ipledger_tests::kubernetes::{ADMIN, AUDITED, succeed};
 use ipledger_tests::tools;
@@ -76,16 +77,26 @@ pub(crate) fn release(cluster: &Cluster, verb: &str, chart: &Path, values: &[&st
 
 /// The kubeconfig of a service account beside the chart.
 pub(crate) fn account(cluster: &Cluster, name: &str) -> PathBuf {
-    let token = cluster.ctl(&["create", "token", name, "-n", SYSTEM]);
+    let token = cluster.token(SYSTEM, name);
     let admin = std::fs::read_to_string(cluster.kubeconfig(ADMIN)).unwrap();
     let path = cluster.kubeconfig(name);
-    let own = admin.replace(&format!("{ADMIN}-token"), token.trim());
+    let own = admin.replace(&format!("{ADMIN}-token"), &token);
     std::fs::write(&path, own).unwrap();
     path
 }
 
 /// The object of a component as the chart renders it with these values (`NAME=VALUE`).
 pub(crate) fn rendered(cluster: &Cluster, kind: &str, component: &str, values: &[&str]) -> Value {
+    // Cases ask for the same few again and again, and each costs a helm and a kubectl.
+    static KNOWN: Mutex<BTreeMap<String, Value>> = Mutex::new(BTreeMap::new());
+    let key = format!("{kind} {component} {values:?}");
+    let known = KNOWN.lock().unwrap().get(&key).cloned();
+    let object = known.unwrap_or_else(|| render(cluster, kind, component, values));
+    KNOWN.lock().unwrap().insert(key, object.clone());
+    object
+}
+
+fn render(cluster: &Cluster, kind: &str, component: &str, values: &[&str]) -> Value {
     let name = format!("{RELEASE}-{component}");
     let mut template = helm(cluster);
     template.args(["template", RELEASE, CHART, "-n", SYSTEM]);

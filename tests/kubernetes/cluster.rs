@@ -61,7 +61,8 @@ impl Cluster {
             server: Kubernetes::start().expect("it is built"),
             meant: 0,
         };
-        succeed(&mut cluster.kubectl(&["create", "namespace", TEAM]));
+        let team = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": TEAM}});
+        cluster.create(&team);
         cluster
     }
 
@@ -111,14 +112,14 @@ impl Cluster {
     /// No component of the chart has tried what its account may not. (kubectl has, where a case tries it
     /// on purpose with the token of one.)
     pub(crate) fn assert_nothing_was_denied(&self) {
-        let answers = self.audit().into_iter().skip(self.meant);
+        let answers = self.audit_after(self.meant).into_iter();
         let denied: Vec<Answer> = answers.filter(is_denied_to_us).collect();
         assert!(denied.is_empty(), "{denied:#?}");
     }
 
     /// What was denied until now was denied on purpose.
     pub(crate) fn denials_were_meant(&mut self) {
-        self.meant = self.audit().len();
+        self.meant = self.audit_length();
     }
 
     /// Creates an object, which must be taken.
@@ -134,6 +135,14 @@ impl Cluster {
         let path = format!("{path}?fieldValidation=Strict");
         let (code, said) = self.ask("POST", &path, Some(object)).unwrap();
         assert_eq!(code, 201, "{said}");
+    }
+
+    /// A new token of a service account.
+    pub(crate) fn token(&self, namespace: &str, account: &str) -> String {
+        let path = format!("/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token");
+        let (code, said) = self.ask("POST", &path, Some(&json!({}))).unwrap();
+        assert_eq!(code, 201, "{said}");
+        said["status"]["token"].as_str().unwrap().to_owned()
     }
 
     /// All objects of a kind.

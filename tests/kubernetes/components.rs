@@ -215,8 +215,7 @@ impl Pod {
 
 /// A new token of the account of a component.
 pub(crate) fn token(cluster: &Cluster, of: Name) -> String {
-    let token = cluster.ctl(&["create", "token", &of.account(), "-n", SYSTEM]);
-    token.trim().to_owned()
+    cluster.token(SYSTEM, &of.account())
 }
 
 /// A process of a component; it is killed with this.

@@ -1,10 +1,12 @@
 //! The chart, installed on a cluster with its controllers, and its components at work. Many cases use
 //! one after the other; each leaves it empty.
 
+use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 use std::process::{Command, Output};
 use std::sync::{Mutex, PoisonError};
 
+use ipledger_core::api::Kind;
 use ipledger_tests::kubernetes::{ADMIN, Answer};
 use ipledger_tests::program::{binary, signal};
 use ipledger_tests::relay::Relay;
@@ -12,7 +14,7 @@ use ipledger_tests::relay::Relay;
 use serde_json::json;
 
 use crate::chart::{self, SYSTEM};
-use crate::cluster::{Cluster, address, eventually};
+use crate::cluster::{Cluster, address, eventually, path};
 use crate::components::{Component, Election, Name, Pod};
 
 /// How many processes of each component work, and how they agree.
@@ -89,7 +91,7 @@ impl Installation {
             Replicas::None => return,
         };
         self.replicas = replicas;
-        self.audited = self.audit().len();
+        self.audited = self.audit_length();
         let server = self.relay.as_ref().map_or(self.port(), Relay::port);
         for name in [Name::Core, Name::Range] {
             let pod = Pod::of(&self.cluster, name, election).with_server_at(server);
@@ -131,7 +133,7 @@ impl Installation {
 
     /// What the server has answered since the components started.
     pub(crate) fn audit_of_components(&self) -> Vec<Answer> {
-        self.audit().split_off(self.audited)
+        self.audit_after(self.audited)
     }
 
     /// How many processes of each component work.
@@ -162,13 +164,15 @@ impl Installation {
         if self.components.is_empty() {
             self.start(Replicas::One);
         }
-        for kind in ["ipaddrclaim", "ipaddr", "ipaddrclass"] {
-            let mut delete = vec!["delete", kind, "--all", "--wait=false"];
-            if kind == "ipaddrclaim" {
-                delete.push("--all-namespaces");
+        for kind in [Kind::IPAddressClaim, Kind::IPAddress, Kind::IPAddressClass] {
+            let all = self.items(kind.plural());
+            let namespaces = all.iter().map(|o| o["metadata"]["namespace"].as_str());
+            for namespace in namespaces.collect::<BTreeSet<_>>() {
+                let path = path(kind, namespace.unwrap_or_default());
+                let (code, said) = self.ask("DELETE", &path, None).unwrap();
+                assert_eq!(code, 200, "{said}");
             }
-            self.ctl(&delete);
-            eventually("all are gone", || self.items(kind).is_empty());
+            eventually("all are gone", || self.items(kind.plural()).is_empty());
         }
         self.stop();
     }

@@ -274,18 +274,14 @@ impl<'a> Actors<'a> {
             cluster.ctl(&["create", "clusterrolebinding", name, &role, &account]);
         }
         cluster.apply(&list(&driver_role("own-driver")).to_string());
-        let token_in = |namespace: &str, account: &str| {
-            let token = cluster.ctl(&["create", "token", account, "-n", namespace]);
-            token.trim().to_owned()
-        };
-        let token = |account: &str| token_in(SYSTEM, account);
+        let token = |account: &str| cluster.token(SYSTEM, account);
         strangers::create(cluster);
         Actors {
             cluster,
             core: token(&format!("{RELEASE}-core")),
             drivers: [&format!("{RELEASE}-range"), "other-driver", "own-driver"].map(token),
             administrator: token("boss"),
-            collector: token_in("kube-system", strangers::COLLECTOR),
+            collector: cluster.token("kube-system", strangers::COLLECTOR),
             outsider: token("outsider"),
             rich_core: token("rich-core"),
         }

@@ -53,7 +53,7 @@ impl Order {
 }
 
 /// Plays the scenario in every order. A failure is followed by the choices that led to it; with them
-/// in the environment, as in `ORDER=0,5,1`, the scenarios start there.
+/// in the environment, as in `ORDER=0,5,1`, the scenarios start there. `IPLEDGER_ORDERS=N` ends each after N orders.
 pub fn in_every_order(scenario: impl Fn(&mut Order)) {
     let start = std::env::var("ORDER").unwrap_or_default();
     let start = start.split(',').filter_map(|n| n.trim().parse().ok());
@@ -67,7 +67,7 @@ pub fn in_every_order(scenario: impl Fn(&mut Order)) {
         let told = Told(&order);
         scenario(&mut told.0.borrow_mut());
         runs += 1;
-        if !order.borrow_mut().advance() {
+        if runs >= at_most() || !order.borrow_mut().advance() {
             break;
         }
     }
@@ -75,6 +75,14 @@ pub fn in_every_order(scenario: impl Fn(&mut Order)) {
         runs > 1,
         "a scenario with one order needs no `in_every_order`"
     );
+}
+
+/// How many orders of a scenario are played at most.
+pub fn at_most() -> u64 {
+    let set = std::env::var("IPLEDGER_ORDERS").ok();
+    set.map_or(u64::MAX, |n| {
+        n.parse().expect("IPLEDGER_ORDERS is a number")
+    })
 }
 
 /// Prints the choices of the run that fails.

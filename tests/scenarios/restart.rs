@@ -39,7 +39,7 @@ fn the_holder_of_the_only_address_keeps_it_whatever_is_heard_first_after_a_resta
 /// As in metallb#2443: those that wait push the others round.
 #[test]
 fn ten_restarts_in_a_hundred_random_orders_write_nothing_at_all() {
-    for seed in 0..100 {
+    for seed in 0..crate::order::at_most().min(100) {
         let mut random = Rng::new(seed);
         let mut w = World::new();
         w.class(

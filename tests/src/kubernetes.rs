@@ -174,7 +174,17 @@ impl Kubernetes {
 
     /// What the server has answered to the service accounts of [`AUDITED`] so far.
     pub fn audit(&self) -> Vec<Answer> {
-        audit::read(&self.folder.path().join("audit-log"), &self.starts)
+        self.audit_after(0)
+    }
+
+    /// The same without so many answers at the start.
+    pub fn audit_after(&self, skipped: usize) -> Vec<Answer> {
+        audit::read(&self.folder.path().join("audit-log"), &self.starts, skipped)
+    }
+
+    /// How many answers there are so far.
+    pub fn audit_length(&self) -> usize {
+        audit::lines(&self.folder.path().join("audit-log")).len()
     }
 
     /// The certificate of who has signed that of the server, in PEM form.
@@ -307,13 +317,13 @@ impl Kubernetes {
         ];
         let log = self.folder.path().join("log");
         let program = self.programs.join("kube-apiserver");
-        let before = self.audit().len();
+        let before = self.audit_length();
         let mut process = Process::start(&program, &arguments, &log);
         process.wait_until(|| {
             let answer = self.ask("GET", "/readyz", None);
             answer.is_ok_and(|(code, _)| code == 200)
         })?;
-        self.starts.push(before..self.audit().len());
+        self.starts.push(before..self.audit_length());
         self.process = Some(process);
         Ok(())
     }

@@ -1,13 +1,23 @@
 //! Where the real servers are that `tests/tools/build` builds.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::{Mutex, PoisonError};
 
 /// The folder with the programs of a tool, if it is built.
 ///
 /// # Panics
 /// `CI` is set and it is not built: nothing may be skipped there.
 pub fn folder(tool: &str) -> Option<PathBuf> {
+    // Asking starts a dozen processes.
+    static KNOWN: Mutex<BTreeMap<String, Option<PathBuf>>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let found = known.entry(tool.to_owned()).or_insert_with(|| ask(tool));
+    found.clone()
+}
+
+fn ask(tool: &str) -> Option<PathBuf> {
     let build = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/build");
     let output = Command::new(&build).args(["--if-built", tool]).output();
     let output = output.unwrap_or_else(|e| panic!("{}: {e}", build.display()));

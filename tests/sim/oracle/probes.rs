@@ -46,7 +46,7 @@ pub const ALL: [&str; 26] = [
 
 impl Probes {
     fn hit(&mut self, what: &'static str) {
-        debug_assert!(ALL.contains(&what), "{what} is not listed");
+        assert!(ALL.contains(&what), "{what} is not listed");
         *self.0.entry(what).or_default() += 1;
     }
 

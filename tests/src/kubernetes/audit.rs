@@ -71,15 +71,19 @@ impl Answer {
     }
 }
 
-/// All answers so far; those in one of the ranges of lines were given while the server was starting. A
-/// line that is being written is not read yet.
-pub(super) fn read(log: &Path, starts: &[Range<usize>]) -> Vec<Answer> {
+/// The lines of the log. One that is being written is not read yet.
+pub(super) fn lines(log: &Path) -> Vec<String> {
     let text = std::fs::read_to_string(log).unwrap_or_default();
     let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
+    whole.lines().map(str::to_owned).collect()
+}
+
+/// The answers after the first `skipped`; those in one of the ranges of lines were given while the server was starting.
+pub(super) fn read(log: &Path, starts: &[Range<usize>], skipped: usize) -> Vec<Answer> {
     let starting = |n: &usize| starts.iter().any(|range| range.contains(n));
-    let lines = whole.lines().enumerate();
+    let lines = lines(log).into_iter().enumerate().skip(skipped);
     lines
-        .map(|(n, line)| Answer::read(line, starting(&n)))
+        .map(|(n, line)| Answer::read(&line, starting(&n)))
         .collect()
 }
 
@@ -118,9 +122,9 @@ mod tests {
     fn a_line_that_is_being_written_is_not_read() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
-        assert_eq!(read(&log, &[]), []);
+        assert_eq!(read(&log, &[], 0), []);
         std::fs::write(&log, "{}\n{}\n{\"user\":").unwrap();
-        let starting = read(&log, &[1..2, 5..7]).into_iter().map(|a| a.starting);
+        let starting = read(&log, &[1..2, 5..7], 0).into_iter().map(|a| a.starting);
         assert_eq!(starting.collect::<Vec<_>>(), [false, true]);
     }
 }

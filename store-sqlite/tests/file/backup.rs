@@ -1,7 +1,4 @@
 //! Backups of a ledger that is in use, and ledgers from backups.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod common;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -9,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use common::*;
+use crate::common::*;
 use ipledger_core::api::{Kind, Timestamp};
 use ipledger_core::store::{
     ListOptions, ReadAt, Revision, Store, StoreError, WatchEvent, WatchFrom, WatchOptions,

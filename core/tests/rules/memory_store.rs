@@ -1,10 +1,5 @@
 //! What only the in-memory store has: injected time and uids, its hooks, its window of history.
 //! Everything that all stores promise is in the contract suite.
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "helpers of tests; clippy.toml covers only test functions"
-)]
 
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};

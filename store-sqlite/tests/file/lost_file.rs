@@ -1,13 +1,10 @@
 //! The file is deleted or replaced while it is open: nothing is acknowledged and lost.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod common;
 
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use common::*;
+use crate::common::*;
 use futures::StreamExt as _;
 use ipledger_core::api::Kind;
 use ipledger_core::store::{

@@ -1,13 +1,10 @@
 //! Opening the wrong file, in every way there is: a clear error each, and no damage.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod common;
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use common::*;
+use crate::common::*;
 use ipledger_core::store::{ReadAt, Store};
 use ipledger_store_sqlite::{OpenError, Options, SqliteStore};
 use sqlx::Connection;

@@ -1,13 +1,10 @@
 //! The history stays within its limits, and the write-ahead log small.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod common;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use common::*;
+use crate::common::*;
 use futures::future::join_all;
 use ipledger_core::api::Timestamp;
 use ipledger_core::store::{ListOptions, Part, Revision, Store};

@@ -1,7 +1,5 @@
 //! The rules of `api::validate` as tables: an object, and the fields that are refused.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests")]
-
 use ipledger_core::api::Object;
 use ipledger_core::api::validate::{
     ANNOTATIONS_MAX, validate_create, validate_status, validate_update,

@@ -1,13 +1,10 @@
 //! Watches: from memory, from the file, across processes.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod common;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use common::*;
+use crate::common::*;
 use futures::future::join_all;
 use futures::{FutureExt, StreamExt};
 use ipledger_core::api::Kind;

@@ -1,9 +1,6 @@
 //! Listing: all pages show one revision.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod common;
-
-use common::*;
+use crate::common::*;
 use futures::future::join_all;
 use ipledger_core::api::Kind;
 use ipledger_core::store::{

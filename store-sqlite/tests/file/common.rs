@@ -1,5 +1,4 @@
 //! What the tests of this crate share.
-#![allow(dead_code, unreachable_pub)] // each test binary uses a part of it
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -1,12 +1,9 @@
 //! Writes: group commit, durability, full disk, callers that give up.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod common;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::*;
+use crate::common::*;
 use futures::future::join_all;
 use ipledger_core::api::{Key, Kind};
 use ipledger_core::store::rules::remains;

@@ -1,16 +1,13 @@
 //! A ledger that the first version wrote is read, watched and written by this one.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod common;
-
-use common::*;
+use crate::common::*;
 use ipledger_core::api::{IPAddress, IPAddressClaim, Key, Kind};
 use ipledger_core::store::{
     Part, ReadAt, Revision, Store, StoreExt, WatchEvent, WatchFrom, WatchOptions,
 };
 use sqlx::Connection;
 
-const SCHEMA_1: &str = include_str!("fixtures/schema1.sql");
+const SCHEMA_1: &str = include_str!("../fixtures/schema1.sql");
 
 #[tokio::test]
 async fn a_ledger_of_schema_1_goes_on_working() {

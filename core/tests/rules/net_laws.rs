@@ -1,10 +1,5 @@
 //! Laws of addresses, range sets and occupancy over random inputs.
 
-#![allow(
-    clippy::unwrap_used,
-    reason = "helpers of tests; clippy.toml covers only test functions"
-)]
-
 use std::collections::BTreeSet;
 
 use ipledger_core::net::{Family, Ip, IpRange, Occupancy, RangeError, RangeSet};
