@@ -1,6 +1,7 @@
 use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::io::Write as _;
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -23,20 +24,24 @@ fn parts<'a>(kind: Kind, namespace: &'a str, name: &'a str) -> Parts<'a> {
 
 /// The beginning of the parts. Objects are sorted by it first, so that most comparisons need not look at the objects,
 /// which lie all over the memory.
-type Head = [u64; 2];
+type Head = (u64, u64);
 
 fn head((kind, namespace, name): Parts<'_>) -> Head {
-    let text = namespace
-        .unwrap_or_default()
-        .bytes()
-        .chain([0])
-        .chain(name.bytes());
     let mut bytes = [0; 16];
-    for (byte, next) in bytes.iter_mut().zip([kind as u8].into_iter().chain(text)) {
-        *byte = next;
+    let mut rest = &mut bytes[..];
+    let namespace = namespace.unwrap_or_default();
+    for part in [&[kind as u8], namespace.as_bytes(), &[0], name.as_bytes()] {
+        // What does not fit is cut off.
+        let _ = rest.write(part);
     }
     let all = u128::from_be_bytes(bytes);
-    [(all >> 64) as u64, all as u64]
+    ((all >> 64) as u64, all as u64)
+}
+
+/// Decides between equal heads. It is kept out of line, so that the comparison of heads is small enough to be inlined.
+#[cold]
+fn by_parts(one: &dyn Keyed, other: &dyn Keyed) -> Ordering {
+    one.parts().cmp(&other.parts())
 }
 
 /// Has a key.
@@ -188,10 +193,11 @@ impl PartialOrd for Key {
 }
 
 impl Ord for dyn Sorted + '_ {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         let (own, others) = (self.by(), other.by());
         let by_head = own.0.cmp(&others.0);
-        by_head.then_with(|| own.1.parts().cmp(&others.1.parts()))
+        by_head.then_with(|| by_parts(own.1, others.1))
     }
 }
 
@@ -210,9 +216,10 @@ impl PartialEq for dyn Sorted + '_ {
 impl Eq for dyn Sorted + '_ {}
 
 impl<T: Keyed> Ord for ByKey<T> {
+    #[inline]
     fn cmp(&self, other: &ByKey<T>) -> Ordering {
         let by_head = self.head.cmp(&other.head);
-        by_head.then_with(|| self.object.parts().cmp(&other.object.parts()))
+        by_head.then_with(|| by_parts(&self.object, &other.object))
     }
 }
 

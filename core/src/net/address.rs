@@ -134,12 +134,13 @@ impl Ip {
             return self.object_name() == name;
         };
         // There may be a million of them, and each is looked at several times.
-        let mut parts = name
-            .strip_prefix("ip-")
-            .into_iter()
-            .flat_map(|rest| rest.split('-'));
-        let is_part = |octet: u8| parts.next().is_some_and(|part| is_decimal(part, octet));
-        v4.octets().into_iter().all(is_part) && parts.next().is_none()
+        let start = name.as_bytes().strip_prefix(b"ip");
+        let end = v4.octets().into_iter().fold(start, |rest, octet| {
+            let digits = [octet / 100, octet / 10 % 10, octet % 10].map(|digit| b'0' + digit);
+            let zeros = usize::from(octet < 100) + usize::from(octet < 10);
+            rest?.strip_prefix(b"-")?.strip_prefix(&digits[zeros..])
+        });
+        end.is_some_and(<[u8]>::is_empty)
     }
 
     /// The address whose object has this name: the reverse of [`Ip::object_name`]. `None` for any other name.
@@ -253,12 +254,6 @@ pub(super) fn address_of(family: Family, number: u128) -> Option<IpAddr> {
             .map(|bits| IpAddr::V4(Ipv4Addr::from(bits))),
         Family::V6 => Some(IpAddr::V6(Ipv6Addr::from(number))),
     }
-}
-
-/// Whether the text is the number without zeros before it.
-fn is_decimal(text: &str, number: u8) -> bool {
-    let digits = text.bytes().all(|byte| byte.is_ascii_digit());
-    digits && !(text.len() > 1 && text.starts_with('0')) && text.parse() == Ok(number)
 }
 
 #[cfg(test)]

@@ -135,14 +135,7 @@ impl Mirror {
             self.mark_unreadable(key, reason, &mut changes);
         }
         for typed in listing.objects {
-            let key = typed.key();
-            if typed
-                .meta()
-                .resource_version
-                .is_none_or(|r| self.is_newer(&key, r))
-            {
-                self.set(key, typed, &mut changes);
-            }
+            self.set(typed.key(), typed, &mut changes);
         }
         changes
     }
@@ -197,9 +190,19 @@ impl Mirror {
         }
     }
 
+    /// Takes in an object, unless the one held is as new.
     fn set(&mut self, key: Key, new: Typed, changes: &mut Vec<Change>) {
+        // One search and not two: nearly every object is news.
+        let old = self.objects.insert(new.clone());
+        let revision = new.meta().resource_version;
+        let is_current =
+            |old: &&Typed| revision.is_some() && old.meta().resource_version >= revision;
+        if let Some(old) = old.as_ref().filter(is_current) {
+            self.objects.insert(old.clone());
+            return;
+        }
         self.unreadable.remove(&key);
-        match self.objects.insert(new.clone()) {
+        match old {
             Some(old) if old.meta().uid != new.meta().uid => {
                 changes.push(Change::new(key.clone(), Some(old), None));
                 changes.push(Change::new(key, None, Some(new)));

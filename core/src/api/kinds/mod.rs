@@ -77,8 +77,10 @@ macro_rules! kinds {
             /// # Errors
             /// As [`decode`](Self::decode), told less well.
             pub fn parse(kind: Kind, revision: Revision, json: &[u8]) -> serde_json::Result<Typed> {
+                // One check of the whole is quicker than one of each string.
+                let json = str::from_utf8(json).map_err(serde::de::Error::custom)?;
                 Ok(match kind { $(Kind::$kind => {
-                    let mut object: $kind = serde_json::from_slice(json)?;
+                    let mut object: $kind = serde_json::from_str(json)?;
                     object.metadata.resource_version = Some(revision);
                     object.into()
                 })+ })
