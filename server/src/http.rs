@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use reqwest::ClientBuilder;
+use reqwest::{Client, ClientBuilder};
 
 /// A server that does not take a connection within this time is not there.
 const CONNECT: Duration = Duration::from_secs(5);
@@ -21,7 +21,7 @@ pub(crate) fn builder() -> ClientBuilder {
 pub(crate) fn outward() -> ClientBuilder {
     // The second time it is there already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = reqwest::Client::builder()
+    let builder = Client::builder()
         .tcp_keepalive(PROBE)
         .tcp_keepalive_interval(PROBE)
         .tcp_keepalive_retries(PROBES);
@@ -32,9 +32,18 @@ pub(crate) fn outward() -> ClientBuilder {
         .user_agent(concat!("ipledger/", env!("CARGO_PKG_VERSION")))
 }
 
+/// Completes a client for this URL. Plain HTTP needs none of the system's CA certificates: reading them takes longer than a
+/// request, and fails on a host that has none.
+pub(crate) fn build(builder: ClientBuilder, url: &str) -> reqwest::Result<Client> {
+    match url.starts_with("http:") {
+        true => builder.tls_certs_only([]).build(),
+        false => builder.build(),
+    }
+}
+
 /// Reads a page that anybody may read.
 pub(crate) async fn get(url: &str) -> reqwest::Result<reqwest::Response> {
-    builder().build()?.get(url).send().await
+    build(builder(), url)?.get(url).send().await
 }
 
 /// What the system said, without the layers of libraries around it.

@@ -97,10 +97,8 @@ impl Client {
             return Err(bad("only http:// and https:// URLs are known".to_owned()));
         }
         let servers = Servers::default();
-        let http = http
-            .dns_resolver(servers.clone())
-            .build()
-            .map_err(|e| bad(innermost(&e)))?;
+        let http = http::build(http.dns_resolver(servers.clone()), base.as_str());
+        let http = http.map_err(|e| bad(innermost(&e)))?;
         Ok(Client {
             http,
             base,
