@@ -258,10 +258,15 @@ impl Working for History {
 
 #[cfg(test)]
 mod tests {
+    use std::task::Poll;
+
+    use futures::StreamExt;
+    use futures::stream::FuturesUnordered;
     use ipledger_core::api::PastHolder;
     use ipledger_core::history::spans;
     use ipledger_core::net::Ip;
     use ipledger_core::store::MemoryStore;
+    use ipledger_store_sqlite::{Options, SqliteStore};
 
     use super::*;
     use crate::clock::SystemClock;
@@ -275,15 +280,51 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn a_holder_is_forgotten_when_its_end_is_too_old_and_not_when_its_beginning_is() {
-        let history = History {
-            store: Arc::new(MemoryStore::default()),
+    fn history(store: impl Store) -> Arc<History> {
+        Arc::new(History {
+            store: Arc::new(store),
             clock: Arc::new(SystemClock::new()),
             keep: Duration::from_secs(100),
             seen: Mutex::default(),
             news: Notify::new(),
+        })
+    }
+
+    #[tokio::test]
+    async fn a_stop_at_any_step_of_a_write_loses_no_event_and_repeats_none() {
+        let stop_at = async |mut step: usize| {
+            let folder = tempfile::tempdir().unwrap();
+            let store = SqliteStore::open(&folder.path().join("db"), &Options::default()).await;
+            let history = history(store.unwrap());
+            let now = history.clock.now().unix();
+            let events = ["10.0.0.1", "10.0.0.2"].map(|ip| event(now, ip, "web", false));
+            history.seen().events.push(events[0].clone());
+            for kind in history.kinds() {
+                history.reached(*kind, Revision(1));
+            }
+            let stopped = async {
+                let reached = std::future::poll_fn(|_| match step.checked_sub(1) {
+                    None => Poll::Ready(()),
+                    Some(left) => {
+                        step = left;
+                        Poll::Pending
+                    }
+                });
+                // There may be fewer steps.
+                let _ = tokio::time::timeout(2 * TOGETHER, reached).await;
+                history.seen().events.push(events[1].clone());
+            };
+            history.clone().run(stopped.boxed()).await.unwrap();
+            let pieces = history.store.list_all::<IPHistorySpec>().await.unwrap();
+            assert_eq!(pieces[0].spec.events, events);
         };
+        let steps = (0..10).map(stop_at);
+        FuturesUnordered::from_iter(steps).count().await;
+    }
+
+    #[tokio::test]
+    async fn a_holder_is_forgotten_when_its_end_is_too_old_and_not_when_its_beginning_is() {
+        let history = history(MemoryStore::default());
         let store = &history.store;
         let (one, other) = ("10.0.0.1", "10.0.0.2");
         for (name, events) in [
