@@ -67,7 +67,8 @@ impl History {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn write(&self) {
+    /// Ends only between two writes. One that is dropped may still land, and make the last write fail or repeat it.
+    async fn write(&self, mut stopped: BoxFuture<'_, ()>) {
         let latest = Key::cluster(Kind::IPHistory, LATEST);
         let mut reached = None;
         let mut next_cleaning = Duration::ZERO;
@@ -75,11 +76,15 @@ impl History {
             let wait = next_cleaning.saturating_sub(self.clock.monotonic());
             let has_news = tokio::select! {
                 biased;
+                () = &mut stopped => return,
                 () = self.news.notified() => true,
                 () = self.clock.sleep(wait) => false,
             };
             if has_news {
-                self.clock.sleep(TOGETHER).await;
+                tokio::select! {
+                    () = &mut stopped => return,
+                    () = self.clock.sleep(TOGETHER) => {}
+                }
                 if let Err(error) = self.add(&latest, &mut reached, self.clock.now()).await {
                     tracing::warn!(%error, "who has got addresses is written down later");
                     self.news.notify_one();
@@ -239,10 +244,7 @@ impl Working for History {
                 stopped.await;
                 return Ok(());
             }
-            tokio::select! {
-                () = self.write() => {}
-                () = stopped => {}
-            }
+            self.write(stopped).await;
             let latest = Key::cluster(Kind::IPHistory, LATEST);
             let last = self.add(&latest, &mut None, self.clock.now()).await;
             if let Err(error) = last {
