@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use ipledger_core::api::{Key, Object};
-use ipledger_core::store::{Filter, Revision, StoreError, WatchEvent, rules};
+use ipledger_core::store::{Filter, Revision, WatchEvent, rules};
 
 /// What happened to the object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,18 +28,6 @@ impl Op {
             .into_iter()
             .find(|op| op.code() == code)
     }
-}
-
-/// Reads a stored body. The columns decide about name and revision, not what the body says.
-///
-/// # Errors
-/// Why it cannot be read.
-pub(crate) fn decode(key: &Key, revision: u64, body: &[u8]) -> Result<Arc<Object>, String> {
-    Object::from_stored(key, revision, body)
-}
-
-pub(crate) fn corrupt(key: &Key, reason: &str) -> StoreError {
-    StoreError::corrupt(key, reason)
 }
 
 /// A body that is parsed when the first watch looks at it, and then for all watches.

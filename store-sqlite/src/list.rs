@@ -6,7 +6,6 @@ use futures::future::join;
 use ipledger_core::api::{Key, Kind, Object, Typed};
 use ipledger_core::store::{ContinueToken, Filter, ListOptions, ListPage, Revision, StoreError};
 
-use crate::event::corrupt;
 use crate::read::{self, Stored};
 use crate::readers::Reader;
 use crate::shared::Shared;
@@ -214,7 +213,7 @@ impl<T> Page<T> {
             Ok(object) => self.result.items.push(object),
             Err(reason) => {
                 let key = object.key(self.kind);
-                self.result.corrupt.push(corrupt(&key, &reason));
+                self.result.corrupt.push(StoreError::corrupt(&key, &reason));
             }
         }
         self.last = Some(object.name.clone());

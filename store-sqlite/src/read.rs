@@ -13,7 +13,7 @@ use serde_json::json;
 use sqlx::sqlite::{SqliteConnection, SqliteRow};
 use sqlx::{Error, Row};
 
-use crate::event::{self, Event, Op, State};
+use crate::event::{Event, Op, State};
 use crate::schema;
 use crate::span::{Name, Span};
 
@@ -121,7 +121,7 @@ impl Stored {
     /// # Errors
     /// Why it cannot be read.
     pub(crate) fn object(&self, kind: Kind) -> Result<std::sync::Arc<Object>, String> {
-        event::decode(&self.key(kind), self.revision, &self.body)
+        Object::from_stored(&self.key(kind), self.revision, &self.body)
     }
 
     /// # Errors
