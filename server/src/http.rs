@@ -32,10 +32,11 @@ pub(crate) fn outward() -> ClientBuilder {
         .user_agent(concat!("ipledger/", env!("CARGO_PKG_VERSION")))
 }
 
-/// Completes a client for this URL. Plain HTTP needs none of the system's CA certificates: reading them takes longer than a
-/// request, and fails on a host that has none.
+/// Completes a client for this URL. Plain HTTP to this machine needs none of the system's CA certificates, and reading them
+/// takes longer than a request. (Another host may redirect to HTTPS.)
 pub(crate) fn build(builder: ClientBuilder, url: &str) -> reqwest::Result<Client> {
-    match url.starts_with("http:") {
+    let hosts = ["http://127.0.0.1:", "http://[::1]:", "http://localhost:"];
+    match hosts.iter().any(|here| url.starts_with(here)) {
         true => builder.tls_certs_only([]).build(),
         false => builder.build(),
     }

@@ -30,14 +30,17 @@ pub(crate) fn url(text: &str) -> Result<Url, String> {
 }
 
 fn client(url: &Url) -> Result<Client, String> {
-    let builder = crate::http::outward()
+    let mut builder = crate::http::outward()
         .timeout(TIMEOUT)
         // A redirect turns a POST into a GET.
         .redirect(redirect::Policy::none())
         // A kept connection that the other side has closed makes an outcome unknown. And Nautobot sends a body with its
         // status 204, which would be read as the next answer.
         .pool_max_idle_per_host(0);
-    crate::http::build(builder, url.as_str()).map_err(|e| {
+    if url.scheme() == "http" {
+        builder = builder.tls_certs_only([]);
+    }
+    builder.build().map_err(|e| {
         format!(
             "no client for {url}: {}; name a file of CA certificates in SSL_CERT_FILE",
             innermost(&e)

@@ -320,7 +320,8 @@ mod tests {
             let pieces = history.store.list_all::<IPHistorySpec>().await.unwrap();
             assert_eq!(pieces[0].spec.events, events);
         };
-        let steps = (0..10).map(stop_at);
+        // Whether the stop or the store's answer is seen first is a matter of chance.
+        let steps = (0..60).map(|n| stop_at(n % 10));
         FuturesUnordered::from_iter(steps).count().await;
     }
 

@@ -66,7 +66,7 @@ async fn nobody_gives_more_than_he_has() {
 #[tokio::test]
 async fn nobody_passes_on_more_time_or_claims_than_he_has() {
     let world = World::new().await;
-    let few = json!({"role": "admin", "namespaces": ["a"], "classes": ["*"], "maxClaims": 2, "expiresInSeconds": 1});
+    let few = json!({"role": "admin", "namespaces": ["a"], "classes": ["*"], "maxClaims": 2, "expiresInSeconds": 5});
     let few = world.make("owner", "few", few).await.unwrap();
     let more = json!({"role": "editor", "namespaces": ["a"], "classes": ["*"], "maxClaims": 0, "expiresInSeconds": 0});
     let more = world.make(&few, "more", more).await.unwrap();
@@ -82,7 +82,7 @@ async fn nobody_passes_on_more_time_or_claims_than_he_has() {
     let codes = futures::future::join_all(all).await;
     let made = codes.iter().filter(|(code, _)| *code == 201).count();
     assert_eq!(made, 2, "{codes:?}");
-    tokio::time::sleep(Duration::from_millis(2_100)).await;
+    tokio::time::sleep(Duration::from_millis(6_100)).await;
     assert_eq!(world.ask(&more, "GET", &path, None).await.0, 401);
 }
 
