@@ -256,6 +256,27 @@ fn an_address_that_a_workload_still_has_goes_to_the_next_claim_when_the_workload
     });
 }
 
+#[test]
+fn an_address_that_an_admin_frees_rests_although_a_claim_waits_for_it() {
+    in_every_order(|order| {
+        let mut w = World::new();
+        let parameters = json!({"addresses": ["10.0.0.1"], "reuseAfter": "1h"});
+        w.class("c", Retain, parameters);
+        w.claim("a");
+        w.settle();
+        let named = order.pick(&["", "ip-10-0-0-1"]);
+        w.claim_with("b", |claim| claim.spec.address_name = named.to_owned());
+        w.delete_claim("a");
+        w.settle();
+        w.one_is_late(order);
+        w.edit_address("10.0.0.1", |address| address.spec.claim_ref = None);
+        w.act_at_once();
+        assert_eq!(w.bound("b"), "");
+        w.settle_and_stay_quiet();
+        assert_eq!(w.bound("b"), "10.0.0.1");
+    });
+}
+
 /// Who runs virtual machines detaches them behind a finalizer. Until that is done they have their IP.
 #[test]
 fn a_claim_keeps_its_address_until_the_finalizers_of_others_are_done() {
