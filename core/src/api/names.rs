@@ -11,6 +11,8 @@ pub const CLAIM_PROTECTION: &str = "local.sdn.cozystack.io/claim-protection";
 pub const ADDRESS_PROTECTION: &str = "local.sdn.cozystack.io/address-protection";
 /// Finalizer on a pool: it stays until its last block is gone.
 pub const POOL_PROTECTION: &str = "ipam.local.sdn.cozystack.io/pool-protection";
+/// Finalizer of the range driver on the addresses that it has made.
+pub const RANGE_FINALIZER: &str = "range.drivers.local.sdn.cozystack.io/teardown";
 /// Address annotation, set by an admin: `"true"` keeps a pre-bound address for its claim (rules kept-for-a-name,
 /// soft-release).
 pub const RESERVED: &str = "local.sdn.cozystack.io/reserved";
@@ -23,6 +25,10 @@ pub const SERVE_SUFFIX: &str = "/serve";
 /// Address annotation: the uid of the claim that the address is taken from. Whoever removes or changes
 /// the claimRef of an address that a living claim holds says so with it, in the same write.
 pub const TAKE_FROM: &str = "local.sdn.cozystack.io/take-from";
+/// Address annotation, set by a driver: how long the IP rests after its release, such as `1h`. It is copied from the
+/// class when the address is created, so a later edit or deletion of the class changes nothing (rule cool-down).
+/// It has the name of the driver that was the first to write it.
+pub const REUSE_AFTER: &str = "range.drivers.local.sdn.cozystack.io/reuse-after";
 /// Claim annotation, set by a driver: why it cannot serve the claim, as JSON (rule reasons-of-drivers).
 pub const PROVISIONING_STATUS: &str = "local.sdn.cozystack.io/provisioning-status";
 

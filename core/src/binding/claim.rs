@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::class::{is_recorded, recorded_driver};
 use super::counts::{Assignment, Past, Slot, assign, reported};
 use super::held::{
-    holder_uid, is_given_up, is_matchable, mark_bound, says_bound_to, says_held_for_good,
-    says_unbound,
+    has_to_rest, holder_uid, is_given_up, is_matchable, mark_bound, says_bound_to,
+    says_held_for_good, says_unbound,
 };
 use super::status::{self, Findings};
 use super::{ClaimView, Resolution, reclaim, surplus};
@@ -42,9 +42,8 @@ struct Taken {
 fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
     // Step 3, and which of the collected addresses count.
     let mut assignment = assign(view, claim)?;
-    // That the claim lives, and asks for this, may be an old view. It is asked before the claim is put
-    // on an address that waits for the next claim of this name (rules kept-for-a-name, soft-release), or that somebody
-    // has reclaimed or taken from the claim.
+    // The cached claim may be deleted or edited already. Re-read it before binding a pre-bound address to it (rules
+    // kept-for-a-name, soft-release), or an address that was reclaimed or taken from it.
     if !view.claim.proven
         && assignment
             .held()
@@ -68,8 +67,8 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
             true => obstacle.is_none(),
             false => can_be_made,
         };
-        // Views of different age would take turns in saying that there is a class and that there is
-        // none: whoever contradicts what is said already proves it first.
+        // Make the class cache current before contradicting the published condition, or caches of different age
+        // would alternate.
         if class_consulted && contradicts(view, claim) && !view.classes_current {
             return Err(vec![Need::Barrier(Kind::IPAddressClass)]);
         }
@@ -98,8 +97,8 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
         obstacle,
     };
     let desired = status::compute(view, claim, &findings);
-    // No deletion mark ever goes from an object, so that a view without it may be an old one. Taken at
-    // its word, two cores write against each other for as long as one of them lags.
+    // A deletion mark is never removed, so a cached address without the reported mark may be stale. Re-read it, or
+    // two cores overwrite each other's status for as long as one of them lags.
     if says_deleting(claim.conditions()) && !says_deleting(&desired.conditions) {
         let unproven = assignment.held().filter(|a| {
             let seen = view.named.get(&a.metadata.name);
@@ -110,13 +109,13 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
             return Err(needs);
         }
     }
-    // Views of different age would take turns in saying what is in the way of a claim that names an address.
+    // Re-read the named address before changing the published reason, or caches of different age would alternate.
     let told = status::bound_reason(claim.conditions());
     let is_old = view
         .named
         .get(&claim.spec.address_name)
         .is_some_and(|seen| {
-            // That it does not exist, or what its driver says of that, needs no second proof.
+            // If the address is absent and the claim already says so, another read adds nothing.
             let by_driver =
                 told == reason::ADDRESS_NOT_FOUND || claim.provisioning_status().is_some();
             !seen.proven && (seen.object.is_some() || !by_driver)
@@ -124,12 +123,12 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
     if !told.is_empty() && told != status::bound_reason(&desired.conditions) && is_old {
         return Err(vec![Need::Read(Key::address(&claim.spec.address_name))]);
     }
-    // Who holds the address and who gets it next is known only once the cache has it, too.
+    // The address was read ahead of the cache, and only the cache knows which claim is next for it.
     let is_ahead = view.ahead_of_cache.contains(&claim.spec.address_name);
     if is_ahead && desired.phase == Some(ClaimPhase::Pending) && !view.addresses_current {
         return Err(vec![Need::Barrier(Kind::IPAddress)]);
     }
-    // The same of what is parked for it, which may be gone again.
+    // A parked address may be gone again, so that condition changes only with a current cache.
     let parked = |all| find_condition(all, condition::ADDRESS_PARKED).map(|c| c.message.clone());
     if parked(claim.conditions()) != parked(&desired.conditions) && !view.addresses_current {
         return Err(vec![Need::Barrier(Kind::IPAddress)]);
@@ -331,6 +330,7 @@ fn obstacle(
             _ if address.is_associated() || address.is_seen_in_use() => {
                 "is still used by a workload".to_owned()
             }
+            Some(AddressPhase::Available) if has_to_rest(address) => "has to rest first".to_owned(),
             None => "is not available (phase not seen yet)".to_owned(),
             Some(phase) => format!("is not available (phase {})", phase.as_str()),
         };

@@ -15,8 +15,8 @@ pub fn is_valid(address: &IPAddress) -> bool {
         .is_some_and(|ip| ip.is_named(&address.metadata.name))
 }
 
-/// Whether an address is free, or will be once the core has looked at it.
-pub fn will_be_free(address: &IPAddress) -> bool {
+/// Whether nobody holds the address or uses it, and nothing is wrong with it.
+pub fn is_unused(address: &IPAddress) -> bool {
     address.spec.claim_ref.is_none()
         && address.spec.in_use_by.is_empty()
         && !address.phase().is_some_and(AddressPhase::is_sticky)
@@ -24,6 +24,17 @@ pub fn will_be_free(address: &IPAddress) -> bool {
         && !address.is_associated()
         && !address.is_seen_in_use()
         && is_valid(address)
+}
+
+/// Whether the range driver lets the address rest before it serves again (rule cool-down).
+pub fn has_to_rest(address: &IPAddress) -> bool {
+    address.metadata.annotation(names::REUSE_AFTER).is_some()
+        && address.metadata.has_finalizer(names::RANGE_FINALIZER)
+}
+
+/// Whether an address is free, or will be once the core has looked at it.
+pub(super) fn will_be_free(address: &IPAddress) -> bool {
+    is_unused(address) && !has_to_rest(address)
 }
 
 /// Whether an address is free to be matched with any claim of its class and family (claim step 7).

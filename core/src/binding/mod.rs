@@ -26,5 +26,5 @@ mod view;
 pub use ask::ask;
 pub use binder::{Binder, BinderOptions};
 pub use class::{ClassLookup, Resolution, recorded_class, resolve};
-pub use held::{is_half, is_matchable, is_valid, will_be_free};
+pub use held::{has_to_rest, is_half, is_matchable, is_unused, is_valid};
 pub use view::{AddressView, ClaimView};

@@ -30,8 +30,9 @@ use ipledger_core::store::{Part, Revision, Store, StoreError};
 
 pub use claims::{Want, covered};
 pub use creation::Creation;
+pub use ipledger_core::api::names::REUSE_AFTER;
 pub(crate) use surplus::{is_parked, is_released};
-pub use teardown::{COOLING_DOWN, IN_USE, REUSABLE_AT, REUSE_AFTER, Rest, still_used};
+pub use teardown::{COOLING_DOWN, IN_USE, REUSABLE_AT, Rest, still_used};
 
 /// A driver, as the ledger knows it.
 #[derive(Clone, Copy, Debug)]

@@ -7,13 +7,8 @@ use ipledger_core::api::{IPAddress, Key, ObjectMeta, Timestamp, Verdict, find_co
 use ipledger_core::runtime::{Next, Pass};
 use ipledger_core::store::Part;
 
-use super::{Driver, Writer, ending, written};
+use super::{Driver, REUSE_AFTER, Writer, ending, written};
 use crate::association::condition::INTRUDER;
-
-/// Address annotation: how long the IP rests after its release, such as `1h`. Copied from the
-/// class when the address is created, so that a later edit or deletion of the class changes
-/// nothing (rule cool-down). It has the name of the driver that was the first to write it.
-pub const REUSE_AFTER: &str = "range.drivers.local.sdn.cozystack.io/reuse-after";
 
 /// Address annotation: the time at which the IP may be handed out again, in RFC 3339. Written when
 /// nothing but its driver holds the object any more (rule cool-down), and written again only if it lies farther

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ipledger_core::api::{IPAddress, Key, Objects};
-use ipledger_core::binding::is_matchable;
+use ipledger_core::api::{AddressPhase, IPAddress, Key, Objects};
+use ipledger_core::binding::{is_matchable, is_unused};
 use ipledger_core::net::{Family, Ip, Occupancy, RangeSet};
 
 use super::idle::Idle;
@@ -252,7 +252,9 @@ pub(super) fn is_to_be_freed(object: &IPAddress) -> bool {
 /// Whether this driver has made the address and it is free. It goes back to the range: which of its IPs a class hands
 /// out, and how long they rest, is for the class to say, as it is then (rule back-to-the-range).
 pub(super) fn is_free(object: &IPAddress) -> bool {
-    object.metadata.has_finalizer(FINALIZER) && is_matchable(object)
+    object.metadata.has_finalizer(FINALIZER)
+        && object.phase() == Some(AddressPhase::Available)
+        && is_unused(object)
 }
 
 /// Only the object that blocks the IP by its name counts, so that an IP counts once.
@@ -270,7 +272,7 @@ fn unserving(name: &str, object: &IPAddress) -> Option<(Unserving, Ip)> {
 mod tests {
     use super::*;
     use crate::samples::{parked, workload};
-    use ipledger_core::api::{AddressPhase, Timestamp};
+    use ipledger_core::api::Timestamp;
 
     fn ip(text: &str) -> Ip {
         Ip::parse(text).unwrap()

@@ -53,7 +53,7 @@ pub use parameters::{Order, ParameterError, Parameters};
 pub const NAME: &str = "range.drivers.local.sdn.cozystack.io";
 
 /// The driver's finalizer on each address that it creates.
-pub const FINALIZER: &str = "range.drivers.local.sdn.cozystack.io/teardown";
+pub const FINALIZER: &str = ipledger_core::api::names::RANGE_FINALIZER;
 
 pub(crate) const DRIVER: Driver = Driver {
     name: NAME,

@@ -7,6 +7,7 @@ use ipledger_core::api::{
     AddressPhase, ClaimRef, IPAddress, IPAddressClass, IPAddressSpec, Key, ObjectMeta,
     ReclaimPolicy, Timestamp, names,
 };
+use ipledger_core::binding::{has_to_rest, is_unused};
 use ipledger_core::net::Ip;
 use ipledger_core::store::Preconditions;
 use ipledger_drivers::kit::still_used;
@@ -287,6 +288,8 @@ fn plan(
                 _ => Step::Wait,
             };
         }
+        // The range driver is about to delete it, which begins its rest.
+        Holder::Nobody if is_unused(address) && has_to_rest(address) => return Step::Wait,
         Holder::Nobody => return Step::Done(standing()),
         // The core has yet to delete it, or to say that it is released.
         Holder::Gone

@@ -3,7 +3,7 @@
 use ipledger_core::api::{IPAddress, IPAddressClaim, Key, Kind, names};
 use ipledger_core::net::Family;
 
-use super::{Oracle, asks_for, family_of, holder, is_free, is_taken_back, serves};
+use super::{Oracle, asks_for, family_of, holder, is_on_offer, is_taken_back, serves};
 use crate::desk::Caller;
 
 type Found = Vec<String>;
@@ -128,7 +128,7 @@ impl Oracle {
             let asked = claim.spec.family.families();
             let family = family_of(&address.spec.address).filter(|f| asked.contains(f));
             if seen
-                && is_free(address)
+                && is_on_offer(address)
                 && address.spec.class_name == class
                 && family.is_some_and(|family| !covered(family))
             {

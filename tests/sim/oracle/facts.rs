@@ -4,6 +4,7 @@ use ipledger_core::api::{
     AddressPhase, ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, find_condition, names,
 };
 use ipledger_core::net::{Family, Ip};
+use ipledger_drivers::range;
 
 /// The family of an address in text form.
 pub(super) fn family_of(text: &str) -> Option<Family> {
@@ -143,6 +144,13 @@ pub(super) fn is_extra(claim: &IPAddressClaim, address: &IPAddress) -> bool {
 }
 
 /// Whether an address can be matched with any claim of its class and family.
+pub(super) fn is_on_offer(address: &IPAddress) -> bool {
+    let rests = address.metadata.annotation(range::REUSE_AFTER).is_some()
+        && address.metadata.has_finalizer(range::FINALIZER);
+    is_free(address) && !rests
+}
+
+/// Whether an address is available, and nobody holds it or uses it.
 pub(super) fn is_free(address: &IPAddress) -> bool {
     address.spec.claim_ref.is_none()
         && address.phase() == Some(AddressPhase::Available)

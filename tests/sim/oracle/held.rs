@@ -7,7 +7,7 @@ use ipledger_core::api::{
 use ipledger_core::net::Family;
 
 use super::{
-    Oracle, Written, family_of, has_derived_name, holder, in_use_by, is_for_good, is_free,
+    Oracle, Written, family_of, has_derived_name, holder, in_use_by, is_for_good, is_on_offer,
     is_parked, reports, serves,
 };
 use crate::ledger::Who;
@@ -97,7 +97,7 @@ impl Oracle {
         let could_have = |family: &Family| {
             let name = |a: &IPAddress| a.metadata.name.clone();
             let mut of_class = of(*family).filter(|a| a.spec.class_name == class);
-            let free = of_class.clone().find(|a| is_free(a)).map(name);
+            let free = of_class.clone().find(|a| is_on_offer(a)).map(name);
             free.or_else(|| {
                 Some(format!(
                     "{} (half of a pair)",

@@ -31,8 +31,8 @@ mod turns;
 pub use facts::in_use_by;
 use facts::{
     asks_for, family_of, has_derived_name, holder, is_decided, is_extra, is_for_good, is_free,
-    is_given_up, is_parked, is_resolved_to, is_taken_apart, is_taken_back, reports, says_held_by,
-    serves, was_bound_to,
+    is_given_up, is_on_offer, is_parked, is_resolved_to, is_taken_apart, is_taken_back, reports,
+    says_held_by, serves, was_bound_to,
 };
 pub use probes::{ALL as SITUATIONS, Probes};
 pub use rest::Outside;

@@ -4,7 +4,9 @@ use ipledger_core::api::{AddressPhase, Condition, IPAddress, IPAddressClaim, nam
 use ipledger_core::store::{Part, Preconditions};
 use ipledger_drivers::range;
 
-use super::{Verb, Written, has_derived_name, holder, is_for_good, is_free, is_parked};
+use super::{
+    Verb, Written, has_derived_name, holder, is_for_good, is_free, is_on_offer, is_parked,
+};
 use crate::ledger::Who;
 
 /// What is said of a write that is not its writer's to make.
@@ -113,6 +115,12 @@ fn core(w: &Written, part: Part, before: &IPAddress, now: &IPAddress, out: &mut 
     if same_ref != before.spec {
         out.push(format!(
             "the core changed the spec of {} beyond the claimRef",
+            w.key
+        ));
+    }
+    if is_free(before) && !is_on_offer(before) && now.spec.claim_ref.is_some() {
+        out.push(format!(
+            "the core gave {} to a claim before its rest (rule cool-down)",
             w.key
         ));
     }

@@ -10,7 +10,9 @@ use ipledger_core::api::{
 use ipledger_core::net::{Family, Ip};
 use ipledger_drivers::range;
 
-use super::{Oracle, asks_for, family_of, has_derived_name, holder, in_use_by, is_free, serves};
+use super::{
+    Oracle, asks_for, family_of, has_derived_name, holder, in_use_by, is_on_offer, serves,
+};
 use names::{condition, reason};
 
 /// What the oracle has to be told of the world outside the ledger.
@@ -321,7 +323,7 @@ impl Oracle {
             });
         } else if in_use_by(address).is_some() {
             all.push(reason::ADDRESS_IN_USE);
-        } else if !is_free(address) {
+        } else if !is_on_offer(address) {
             all.push(reason::ADDRESS_NOT_AVAILABLE);
         }
         all

@@ -13,7 +13,8 @@ use names::condition;
 
 use super::facts::reports;
 use super::{
-    Oracle, Outside, has_derived_name, holder, in_use_by, is_decided, is_extra, is_free, is_parked,
+    Oracle, Outside, has_derived_name, holder, in_use_by, is_decided, is_extra, is_on_offer,
+    is_parked,
 };
 use crate::pool::Pool;
 
@@ -103,7 +104,7 @@ impl Oracle {
     /// Whether the next claim of this class may have the object of this IP.
     fn is_offered(&self, class: &str, ip: Ip) -> bool {
         let address = self.addresses.get(&ip.object_name());
-        address.is_some_and(|address| address.spec.class_name == class && is_free(address))
+        address.is_some_and(|address| address.spec.class_name == class && is_on_offer(address))
     }
 
     /// Whether an object stands on the IP, by its name or by what it says.

@@ -11,7 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::held::is_settled;
-use super::{AddressView, ClaimView, ClassLookup, ask, is_valid, resolve, will_be_free};
+use super::held::will_be_free;
+use super::{AddressView, ClaimView, ClassLookup, ask, is_valid, resolve};
 use crate::allot::Allotment;
 use crate::api::{
     IPAddress, IPAddressClaim, IPAddressClaimStatus, IPAddressClass, Key, Kind, Objects,

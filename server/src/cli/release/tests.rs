@@ -36,6 +36,17 @@ fn written(step: Step) -> IPAddress {
 }
 
 #[test]
+fn an_address_whose_rest_has_yet_to_begin_is_not_called_free() {
+    let mut freed = address(json!({}), "Available");
+    freed.metadata.add_finalizer(range::FINALIZER);
+    let step = |address: &IPAddress| planned(address, &Holder::Nobody, Asked::Address);
+    assert!(matches!(step(&freed), Step::Done(_)));
+    let rest = (range::REUSE_AFTER.to_owned(), "1h".to_owned());
+    freed.metadata.annotations.extend([rest]);
+    assert_eq!(step(&freed), Step::Wait);
+}
+
+#[test]
 fn what_a_living_claim_has_is_refused_with_the_command_that_releases_the_claim() {
     let held = address(named("u-1"), "Bound");
     for holder in [
