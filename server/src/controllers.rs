@@ -1,8 +1,8 @@
 //! The controllers of a process, and when they work: always, or only while this server leads.
 //!
 //! # Guarantees
-//! * A server that no longer leads cuts its controllers off at once, as a crash would, and begins anew
-//!   with what it reads then when it leads again.
+//! * A server that no longer leads cuts its controllers off at once, as a crash would, and starts new
+//!   ones when it leads again.
 //! * A server that is stopped lets another one lead at once.
 //! * SIGUSR1 makes the controllers that work look at everything again at once, as they do every ten minutes.
 
@@ -25,8 +25,8 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, try_join_all};
 use ipledger_core::binding::BinderOptions;
 use ipledger_core::runtime::{
-    Clock, Controller, ControllerError, ControllerOptions, Election, EventSink, Executor, Informer,
-    Observer, Planner, Progress, Reconciler, Term,
+    Clock, Controller, ControllerError, ControllerOptions, Election, EventSink, Executor, Observer,
+    Planner, Progress, Reconciler, Term, Watches,
 };
 use ipledger_core::store::Store;
 use ipledger_drivers::association::Pin;
@@ -184,6 +184,7 @@ pub(crate) struct Controllers {
     pub(crate) components: Vec<Component>,
     pub(crate) store: Arc<dyn Store>,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) watches: Watches,
     /// Where the binding core tells what becomes of claims.
     pub(crate) events: Arc<dyn EventSink>,
     pub(crate) settings: Settings,
@@ -247,8 +248,7 @@ impl Controllers {
         };
         let all: Vec<Arc<dyn Working>> = self.components.iter().map(begin).collect();
         let observers = all.iter().map(|one| Arc::clone(one) as Arc<dyn Observer>);
-        let (store, clock) = (Arc::clone(&self.store), Arc::clone(&self.clock));
-        let informer = Informer::new(store, clock, progress, observers.collect());
+        let informer = self.watches.informer(progress, observers.collect());
         self.metrics.set_role(Role::Leads);
         let resyncs = async {
             while resync.recv().await.is_some() {

@@ -17,7 +17,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use ipledger_core::binding::BinderOptions;
 use ipledger_core::blocks::Blocks;
-use ipledger_core::runtime::{Clock, Election, Informer, MeteredStore, Observer, Progress};
+use ipledger_core::runtime::{Clock, Election, MeteredStore, Observer, Progress, Watches};
 use ipledger_core::store::{Store, StoreError};
 use tokio::net::TcpListener;
 #[cfg(feature = "kube")]
@@ -140,6 +140,7 @@ pub struct Server {
     /// The ledger's store, as API and controllers use it.
     store: MeteredStore,
     clock: Arc<dyn Clock>,
+    watches: Watches,
     metrics: Arc<Metrics>,
     access: Option<Arc<Access>>,
     events: Arc<Events>,
@@ -219,6 +220,7 @@ impl Server {
         Server {
             address,
             metrics: Arc::new(Metrics::new(ledger.clone(), store.clone())),
+            watches: Watches::new(Arc::new(store.clone()), Arc::clone(&clock)),
             ledger,
             store,
             clock,
@@ -304,22 +306,24 @@ impl Server {
         // Nobody else works for this node.
         self.metrics.set_role(Role::Leads);
         let store: Arc<dyn Store> = Arc::new(self.store.clone());
-        let blocks = self.start_blocks(match &node {
+        let store = match &node {
             Some(node) => Arc::new(OwnNode::new(store, node)),
             None => store,
-        });
+        };
+        self.watches = Watches::new(store.clone(), self.clock.clone());
+        let blocks = self.start_blocks(store);
         self.start_api(listener, |state| api::agent(state, node), Some(blocks));
     }
 
     /// Assigns addresses of blocks, whether this server leads or not: each request is safe by itself.
     fn start_blocks(&mut self, store: Arc<dyn Store>) -> Arc<Blocks> {
-        let (clock, progress) = (Arc::clone(&self.clock), Progress::new());
-        let blocks = Arc::new(Blocks::new(store.clone(), clock.clone(), progress.clone()));
+        let progress = Progress::new();
+        let blocks = Arc::new(Blocks::new(store, self.clock.clone(), progress.clone()));
         let mut observers: Vec<Arc<dyn Observer>> = vec![blocks.clone()];
         if let Some(access) = &self.access {
             observers.push(access.users.clone());
         }
-        let informer = Informer::new(store, clock, progress, observers);
+        let informer = self.watches.informer(progress, observers);
         let loaded = Arc::clone(&blocks);
         self.metrics.set_blocks(move || loaded.is_loaded());
         let stopped = stopped(self.stop.subscribe()).map(Ok);
@@ -338,6 +342,7 @@ impl Server {
             components,
             store: Arc::new(self.store.clone()),
             clock: Arc::clone(&self.clock),
+            watches: self.watches.clone(),
             events: self.ledger.events().unwrap_or(self.events.clone()),
             settings,
             metrics: Arc::clone(&self.metrics),
@@ -461,6 +466,7 @@ mod tests {
     use ipledger_core::gc::Collector;
     use ipledger_core::runtime::Planner;
     use ipledger_core::store::{Preconditions, Store};
+    use std::collections::BTreeSet;
 
     fn options(folder: &tempfile::TempDir, listen: &str) -> ServeOptions {
         ServeOptions {
@@ -552,14 +558,9 @@ mod tests {
         let server = Server::start(&options(&folder, "127.0.0.1:0")).await;
         let server = server.unwrap();
         let watches = || server.store.stats().open_watches;
-        // Blocks are also assigned while another server leads.
-        let (services, namespaces) = (1, 1);
-        let kinds = Binder::KINDS.len()
-            + services
-            + namespaces
-            + Collector::KINDS.len()
-            + Space::KINDS.len();
-        let kinds = kinds as u64;
+        let others = [Kind::Service, Kind::Namespace];
+        let kinds = [Binder::KINDS, Collector::KINDS, Space::KINDS, &others].concat();
+        let kinds = BTreeSet::from_iter(kinds).len() as u64;
         let pause = Duration::from_millis(5);
         let all_open = async {
             while watches() < kinds {

@@ -1,7 +1,10 @@
-use std::convert::Infallible;
-use std::future::Future;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::collections::BTreeMap;
+use std::future::{Future, pending};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use futures::future::{BoxFuture, Shared};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use tokio::task::JoinSet;
 
 use super::reflector::{Reflector, Sink};
@@ -9,7 +12,7 @@ use super::{Change, Clock, ControllerError, Listing, Mirror, Progress};
 use crate::api::Kind;
 use crate::store::{Revision, Store, WatchEvent};
 
-/// Who hears of the changes that an [`Informer`] sees.
+/// Receives the changes that an [`Informer`] sees.
 pub trait Observer: Send + Sync + 'static {
     /// The kinds to hear of.
     fn kinds(&self) -> &'static [Kind];
@@ -21,39 +24,56 @@ pub trait Observer: Send + Sync + 'static {
     fn reached(&self, kind: Kind, revision: Revision);
 }
 
-/// Follows each kind of a store once, for all controllers of a process, which share the objects that it
-/// has read.
+/// The watches of a process: one for each kind that an [`Informer`] follows at the moment. Clones share them.
 ///
-/// # Guarantees
-/// * Each observer hears of every change of its kinds, in order and once.
-/// * [`Progress`] goes on after all observers have heard.
-pub struct Informer {
+/// A server assigns addresses all the time and runs its controllers only while it leads. So it has two informers, and
+/// a kind that both follow is read and cached once.
+#[derive(Clone)]
+pub struct Watches {
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
+    open: Arc<Mutex<BTreeMap<Kind, Weak<Watch>>>>,
+}
+
+/// The reflector of a kind. It stops when the last informer drops it.
+struct Watch {
+    cache: Arc<Mutex<Cache>>,
+    failed: Shared<BoxFuture<'static, ControllerError>>,
+}
+
+/// The objects of a kind, and the informers to tell. It is locked while they are told, which keeps changes in order.
+#[derive(Default)]
+struct Cache {
+    mirror: Mirror,
+    informers: Vec<Weak<Informer>>,
+}
+
+/// Tells observers the changes of their kinds. They share the objects that it has read.
+///
+/// # Guarantees
+/// * Each observer hears of every change of its kinds, in order and once, and of one kind at a time.
+/// * [`Progress`] goes on after all observers have heard.
+///
+/// # Caveats
+/// * An informer that joins an open watch begins with that watch's cache, which may be stale like any cache.
+pub struct Informer {
+    watches: Watches,
     progress: Progress,
-    observers: Vec<Arc<dyn Observer>>,
-    /// Held while changes are observed, so that they are observed in order.
-    mirror: Mutex<Mirror>,
+    observers: Mutex<Vec<Arc<dyn Observer>>>,
 }
 
 impl Informer {
-    /// An informer that does not follow anything yet. The progress is that of its observers, too.
+    /// An informer with watches of its own. The progress is that of its observers, too.
     pub fn new(
         store: Arc<dyn Store>,
         clock: Arc<dyn Clock>,
         progress: Progress,
         observers: Vec<Arc<dyn Observer>>,
     ) -> Informer {
-        Informer {
-            store,
-            clock,
-            progress,
-            observers,
-            mirror: Mutex::default(),
-        }
+        Watches::new(store, clock).informer(progress, observers)
     }
 
-    /// Follows the kinds of all observers while the work, which is theirs, lasts.
+    /// Follows the kinds of all observers until their work ends.
     ///
     /// # Errors
     /// That of the work. If an observer panics, the work is cut off as by a crash.
@@ -73,57 +93,112 @@ impl Informer {
 
     async fn follow(self) -> ControllerError {
         let informer = Arc::new(self);
-        let mut reflectors = JoinSet::new();
-        for kind in Kind::ALL {
-            if informer.of(kind).next().is_some() {
-                let reflector = Reflector {
-                    store: Arc::clone(&informer.store),
-                    clock: Arc::clone(&informer.clock),
-                    kind,
-                    sink: Arc::clone(&informer),
-                };
-                reflectors.spawn(reflector.run());
-            }
-        }
-        match reflectors.join_next().await {
-            Some(ended) => ControllerError::task_ended("informer", ended),
-            // Nobody wants to hear anything.
-            None => match std::future::pending::<Infallible>().await {},
+        let is_wanted = |kind: &Kind| {
+            let observers = lock(&informer.observers);
+            observers.iter().any(|one| one.kinds().contains(kind))
+        };
+        let kinds = Kind::ALL.into_iter().filter(is_wanted);
+        let watches: Vec<Arc<Watch>> = kinds.map(|kind| informer.join(kind)).collect();
+        let failures = watches.iter().map(|watch| watch.failed.clone());
+        match FuturesUnordered::from_iter(failures).next().await {
+            Some(error) => error,
+            // No observer wants any kind.
+            None => pending().await,
         }
     }
 
-    fn of(&self, kind: Kind) -> impl Iterator<Item = &Arc<dyn Observer>> {
-        let all = self.observers.iter();
-        all.filter(move |observer| observer.kinds().contains(&kind))
+    /// Tells the observers what is cached of the kind, and from then on each change.
+    fn join(self: &Arc<Self>, kind: Kind) -> Arc<Watch> {
+        let watch = self.watches.of(kind);
+        let mut cache = lock(&watch.cache);
+        self.tell(kind, &cache.mirror, &cache.mirror.replay());
+        cache.informers.retain(|other| other.strong_count() > 0);
+        cache.informers.push(Arc::downgrade(self));
+        drop(cache);
+        watch
     }
 
     fn tell(&self, kind: Kind, mirror: &Mirror, changes: &[Change]) {
+        let observers = lock(&self.observers);
+        let of_kind = || observers.iter().filter(|one| one.kinds().contains(&kind));
+        of_kind().for_each(|observer| observer.observe(changes));
         let revision = mirror.reached(kind);
-        self.of(kind).for_each(|observer| observer.observe(changes));
         if revision == Revision::default() {
             // The first listing goes on.
             return;
         }
         self.progress.advance(kind, revision);
-        self.of(kind)
-            .for_each(|observer| observer.reached(kind, revision));
-    }
-
-    fn mirror(&self) -> MutexGuard<'_, Mirror> {
-        self.mirror.lock().unwrap_or_else(PoisonError::into_inner)
+        of_kind().for_each(|observer| observer.reached(kind, revision));
     }
 }
 
-impl Sink for Informer {
+impl Watches {
+    /// None is open yet.
+    pub fn new(store: Arc<dyn Store>, clock: Arc<dyn Clock>) -> Watches {
+        Watches {
+            store,
+            clock,
+            open: Arc::default(),
+        }
+    }
+
+    /// An informer that shares these watches. The progress is that of its observers, too.
+    pub fn informer(&self, progress: Progress, observers: Vec<Arc<dyn Observer>>) -> Informer {
+        Informer {
+            watches: self.clone(),
+            progress,
+            observers: Mutex::new(observers),
+        }
+    }
+
+    /// The watch of this kind, which is opened if need be.
+    fn of(&self, kind: Kind) -> Arc<Watch> {
+        let mut open = lock(&self.open);
+        if let Some(watch) = open.get(&kind).and_then(Weak::upgrade) {
+            return watch;
+        }
+        let cache = Arc::<Mutex<Cache>>::default();
+        let reflector = Reflector {
+            store: Arc::clone(&self.store),
+            clock: Arc::clone(&self.clock),
+            kind,
+            sink: Arc::clone(&cache),
+        };
+        // A set, because it aborts its task when it is dropped.
+        let mut task = JoinSet::new();
+        task.spawn(reflector.run());
+        let failed = async move {
+            match task.join_next().await {
+                Some(ended) => ControllerError::task_ended("informer", ended),
+                None => pending().await,
+            }
+        };
+        let failed = failed.boxed().shared();
+        let watch = Arc::new(Watch { cache, failed });
+        open.insert(kind, Arc::downgrade(&watch));
+        watch
+    }
+}
+
+impl Cache {
+    fn update(&mut self, kind: Kind, change: impl FnOnce(&mut Mirror) -> Vec<Change>) {
+        let changes = change(&mut self.mirror);
+        for informer in self.informers.iter().filter_map(Weak::upgrade) {
+            informer.tell(kind, &self.mirror, &changes);
+        }
+    }
+}
+
+impl Sink for Mutex<Cache> {
     fn replace(&self, kind: Kind, listing: Listing) {
-        let mut mirror = self.mirror();
-        let changes = mirror.replace(kind, listing);
-        self.tell(kind, &mirror, &changes);
+        lock(self).update(kind, |mirror| mirror.replace(kind, listing));
     }
 
     fn event(&self, kind: Kind, event: &WatchEvent) {
-        let mut mirror = self.mirror();
-        let changes = mirror.apply(kind, event);
-        self.tell(kind, &mirror, &changes);
+        lock(self).update(kind, |mirror| mirror.apply(kind, event));
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -156,6 +156,15 @@ impl Mirror {
             .retain(|key, _| key.kind != kind || listing.unreadable.contains_key(key));
     }
 
+    /// The changes that lead from an empty mirror to this one.
+    pub(super) fn replay(&self) -> Vec<Change> {
+        let new = |typed: &Typed| Change::new(typed.key(), None, Some(typed.clone()));
+        let never_read = self.unreadable.keys();
+        let never_read = never_read.filter(|key| !self.objects.contains(key));
+        let never_read = never_read.cloned().map(Change::unreadable);
+        never_read.chain(self.objects.values().map(new)).collect()
+    }
+
     /// The revision up to which the kind was taken in; 0 before the end of the first listing.
     pub fn reached(&self, kind: Kind) -> Revision {
         self.reached.get(&kind).copied().unwrap_or_default()

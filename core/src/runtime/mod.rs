@@ -7,7 +7,8 @@
 //! | how does it say what is to be written, and what must be read first? | `plan.rs`, `facts.rs` |
 //! | in which order does a pass read, wait and write? | `planned_pass.rs`; `executor.rs` does it on a store |
 //! | which object is due, and when is it tried again? | `queue.rs`, `engine.rs` |
-//! | how are changes followed? | `informer.rs`, one for each process; `reflector.rs` for each kind; `course.rs` says what is listed or watched next |
+//! | how are changes followed? | `informer.rs`, with one watch for each kind and process |
+//! | what happens when a watch breaks? | `reflector.rs` waits and tries again; `course.rs` says whether to resume or to list again |
 //! | how is a stale cache made current? | `progress.rs`; `barriers.rs` lets many passes share one barrier |
 //! | who runs all that? | `controller.rs`; anything that is no planner is a `reconciler.rs` |
 //! | which of several servers works? | `election.rs` |
@@ -46,7 +47,7 @@ pub use engine::{ControllerStats, Engine};
 pub use events::{Event, EventKind, EventSink, LogEvents};
 pub use executor::Executor;
 pub use facts::{Facts, Seen};
-pub use informer::{Informer, Observer};
+pub use informer::{Informer, Observer, Watches};
 pub use listing::Listing;
 pub use metered::{Durations, MeteredStore, Operation, StoreStats};
 pub use mirror::{Change, Mirror};

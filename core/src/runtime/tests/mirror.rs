@@ -165,6 +165,14 @@ fn an_object_that_cannot_be_read_does_not_look_absent() {
 }
 
 #[test]
+fn a_replay_has_the_last_readable_state_of_each_object_or_its_name() {
+    let mut mirror = mirror_of(vec![claim("a", "u", 5), claim("b", "v", 6)]);
+    mirror.apply(KIND, &applied(garbled("b", "v", 11)));
+    mirror.apply(KIND, &applied(garbled("c", "w", 12)));
+    assert_eq!(short(&mirror.replay()), ["c ?", "a -->u@5", "b -->v@6"]);
+}
+
+#[test]
 fn an_object_that_can_be_read_again_is_a_change_from_its_last_readable_state() {
     let mut mirror = mirror_of(vec![claim("a", "u", 5), claim("b", "v", 6)]);
     mirror.apply(KIND, &applied(garbled("a", "u", 11)));

@@ -5,6 +5,7 @@ mod bench;
 mod controller;
 mod crowd;
 mod gated;
+mod informer;
 mod metered;
 mod mirror;
 mod planned_pass;
