@@ -137,8 +137,9 @@ impl Reading<'_> {
             .last()
             .filter(|_| now.len() == self.chunk)
             .map(|o| o.name.clone());
-        let counters = read::counters(&mut self.reader, None).await.map_err(fail)?;
-        let objects = if counters.revision == revision {
+        let counters = read::counters(&mut self.reader, Some(kind)).await;
+        // Writes to other kinds leave nothing to rewind.
+        let objects = if counters.map_err(fail)?.of_kind <= revision {
             now
         } else {
             let covered = match &last {

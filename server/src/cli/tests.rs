@@ -29,14 +29,19 @@ struct Bench {
 
 impl Bench {
     async fn new() -> Bench {
+        Bench::behind(|router| router).await
+    }
+
+    /// One whose requests pass through layers of the test.
+    async fn behind(layers: impl FnOnce(axum::Router) -> axum::Router) -> Bench {
         let store = Arc::new(MemoryStore::default());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let client = Client::new(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
         let stop = flag::channel(false).0;
         let state = ApiState::new(Arc::clone(&store) as Arc<dyn Store>).with_stop(stop.subscribe());
         let mut stopped = stop.subscribe();
-        let server =
-            axum::serve(listener, crate::api::router(state)).with_graceful_shutdown(async move {
+        let server = axum::serve(listener, layers(crate::api::router(state)))
+            .with_graceful_shutdown(async move {
                 let _ = stopped.wait_for(|stop| *stop).await;
             });
         tokio::spawn(async move { server.await.unwrap() });
@@ -107,6 +112,32 @@ spec:
 
 fn web() -> Key {
     Key::claim("default", "web")
+}
+
+#[tokio::test]
+async fn an_import_asks_again_when_the_server_finds_its_requests_too_many() {
+    use axum::extract::Request;
+    use axum::http::StatusCode;
+    use axum::middleware::{Next, from_fn};
+    use axum::response::IntoResponse;
+
+    let refusals = Arc::new(tokio::sync::Semaphore::new(2));
+    let left = Arc::clone(&refusals);
+    let refuse = from_fn(move |request: Request, next: Next| {
+        let is_refused = request.method() == "POST" && left.forget_permits(1) == 1;
+        async move {
+            match is_refused {
+                true => StatusCode::TOO_MANY_REQUESTS.into_response(),
+                false => next.run(request).await,
+            }
+        }
+    });
+    let mut bench = Bench::behind(|router| router.layer(refuse)).await;
+    let list = file("address,subnet\n10.0.0.5,10.0.0.0/24\n10.0.0.6,10.0.0.0/24\n");
+    assert_eq!(bench.run(&["import", "csv", &list.path]).await, 0);
+    assert_eq!(refusals.available_permits(), 0);
+    bench.stored(&Key::address("ip-10-0-0-5")).await;
+    bench.stored(&Key::address("ip-10-0-0-6")).await;
 }
 
 #[tokio::test]

@@ -72,7 +72,12 @@ pub(super) fn ips(addresses: u32) -> impl Iterator<Item = Ip> {
 
 /// A ledger of one class, whose addresses are as the binding core leaves them.
 pub(super) async fn fill(file: &Path, addresses: u32) -> Result<(), CliError> {
-    let store = SqliteStore::open(file, &Options::default()).await?;
+    // A ledger that has grown over time keeps only its latest writes for watches.
+    let options = Options {
+        history_min_age: Duration::ZERO,
+        ..Options::default()
+    };
+    let store = SqliteStore::open(file, &options).await?;
     let mut class = IPAddressClass::default();
     class.metadata.name = "bench".to_owned();
     class.spec.provisioner = "none.example.com".to_owned();

@@ -21,15 +21,17 @@ use super::classes::Class;
 use super::model::{DESCRIPTION, Place, Use, shortened};
 use super::plan::{Ledger, Plan, Step};
 use crate::cli::apply::POLL;
-use crate::cli::client::Client;
+use crate::cli::client::{Client, ClientError};
 use crate::cli::exit::{CliError, about};
 use crate::cli::import::Progress;
 use crate::cli::output::Terminal;
 use crate::cli::reserve::{Purpose, reserve};
 
-/// Requests in flight. The store commits concurrent writes together.
-const AT_ONCE: usize = 64;
-/// How long the core may take to catch up with the addresses.
+/// Requests in flight. The store commits concurrent writes together, and shares its time with the binding core, which has 128.
+const AT_ONCE: usize = 256;
+/// The pause after a request that was one too many.
+const BACK_OFF: Duration = Duration::from_secs(1);
+/// How long the core may take to catch up with the addresses, and the server to accept a request.
 const CATCH_UP: Duration = Duration::from_secs(300);
 const DESCRIPTION_BYTES: usize = 4_096;
 const GO_ON: &str = "what is imported so far stays, and the same command continues from there";
@@ -99,11 +101,7 @@ impl Writer<'_> {
     ) -> Result<Option<Resource<S>>, CliError> {
         let client = self.client;
         let writes = stream::iter(objects).map(|(at, object)| async move {
-            let written = match object.uid() {
-                "" => client.create_as(&object).await,
-                _ => client.replace_as(&object).await,
-            };
-            written.map_err(|error| {
+            put(client, &object).await.map_err(|error| {
                 let error = about(&object.key(), error);
                 CliError::Ledger {
                     exit: error.exit(),
@@ -121,6 +119,24 @@ impl Writer<'_> {
             self.progress.show(self.done);
         }
         Ok(newest)
+    }
+}
+
+/// Creates or replaces an object. A server that finds the requests too many has written nothing, and is asked again.
+async fn put<S: ResourceSpec>(
+    client: &Client,
+    object: &Resource<S>,
+) -> Result<Resource<S>, ClientError> {
+    let end = Instant::now() + CATCH_UP;
+    loop {
+        let written = match object.uid() {
+            "" => client.create_as(object).await,
+            _ => client.replace_as(object).await,
+        };
+        match written {
+            Err(e) if e.code() == 429 && Instant::now() < end => sleep(BACK_OFF).await,
+            written => return written,
+        }
     }
 }
 
