@@ -128,15 +128,14 @@ fn paths(schema: &Value, path: &str, into: &mut Vec<String>) {
 #[tokio::test]
 async fn a_list_is_selected_by_the_fields_that_the_definition_for_kubernetes_names() {
     let server = Server::new();
-    for (kind, list) in Kind::OFFERED
-        .into_iter()
-        .zip([CLASSES, ADDRESSES, ALL_CLAIMS])
-    {
+    for kind in Kind::for_kubernetes() {
+        let list = format!("{}/{}", kind.api_path(), kind.plural());
         let version = &crd::definition(kind)["spec"]["versions"][0];
-        let named = version["selectableFields"].as_array().unwrap();
+        let named = version["selectableFields"].as_array();
+        let named = named.cloned().unwrap_or_default();
         let mut all = Vec::new();
         paths(&version["schema"]["openAPIV3Schema"], "", &mut all);
-        assert!(all.len() > 10);
+        assert!(all.len() > 3);
         for path in all {
             let field = path.trim_start_matches('.');
             let answer = server

@@ -13,6 +13,7 @@ mod discovery;
 mod events;
 mod fields;
 mod habits;
+mod handwritten;
 mod held;
 mod ipam;
 mod lists;
