@@ -17,12 +17,14 @@
 //! | which fields, defaults, limits and `kubectl get` columns has a kind? | `api/kinds/`, one file each; `mod.rs` says how one is added |
 //! | who may write which field on Kubernetes? | `api/kinds/*/owners.rs`; `ipledger serve` protects holders in `server/src/api/held.rs` |
 //! | who wakes a waiting claim? | `binding/cache/mod.rs`; for ranges `drivers/src/range/ledger.rs` |
+//! | which class does a claim get, and which is the default? | `binding/class.rs` |
 //! | who gets a free address first? | `allot/mod.rs` |
 //! | which free address is it? | `binding/cache/free.rs`; for ranges `drivers/src/range/decide.rs` |
 //! | which of two addresses counts, and what makes a claim `Lost`? | `binding/counts.rs` |
 //! | what becomes of an address beside the one that counts? | `binding/surplus.rs` |
 //! | when does the finalizer of a claim go, and what becomes of its addresses? | `binding/reclaim.rs` |
 //! | when does the finalizer of an address go? | `binding/address.rs`; that of a driver, after the cool-down: `drivers/src/kit/teardown.rs` |
+//! | when does the finalizer of an address that a Service has go? | `drivers/src/association/planner.rs` |
 //! | what if the store refuses a write for good? | `binding/cache/mod.rs`, `refused` |
 //! | what is proven before an address is reclaimed? | `runtime/plan.rs`, `Need` |
 //! | how is a controller added? | `runtime/object_planner.rs`, and a file and a place in the list of `server/src/controllers.rs` |

@@ -121,7 +121,7 @@ fn admission_policy(kind: Kind, policy: &Policy) -> Value {
     })
 }
 
-/// Who somebody is, is told by what he may do.
+/// A writer is identified by its permissions.
 fn variables_of_writers() -> [(&'static str, String); 6] {
     let may = |resource: &str, verb: &str| {
         format!("authorizer.group('{GROUP}').resource('{resource}').check('{verb}').allowed()")

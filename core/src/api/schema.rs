@@ -133,7 +133,7 @@ fn simplify(schema: &mut Value) {
     if let Some(format) = map.get_mut("format").filter(|f| **f == "uint64") {
         *format = "int64".into();
     }
-    // That we carry along what we do not know is our affair.
+    // Our types keep unknown fields, but the definition must let Kubernetes prune them.
     map.remove("additionalProperties");
     // The first paragraph is for users, the others for readers of the code.
     if let Some(Value::String(text)) = map.get_mut("description") {

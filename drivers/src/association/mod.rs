@@ -10,7 +10,7 @@
 //! | how is each load balancer told? | `pins.rs` |
 //! | which addresses is a Service to have, and why not? | `wanted.rs` |
 //! | what is known of Services, claims and addresses? | `view.rs` |
-//! | in which order is an address given, moved and let go? | `planner.rs` |
+//! | where is a Service pinned, and in which order is an address given, moved and let go? | `planner.rs` |
 //! | who uses an address without a right to? | `intruders.rs` |
 //! | what if a load balancer does not do as it is told? | `silence.rs` |
 //! | how does a load balancer of AWS differ? | `nlb.rs` |
