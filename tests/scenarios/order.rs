@@ -55,6 +55,10 @@ impl Order {
 /// Plays the scenario in every order. A failure is followed by the choices that led to it; with them
 /// in the environment, as in `ORDER=0,5,1`, the scenarios start there. `IPLEDGER_ORDERS=N` ends each after N orders.
 pub fn in_every_order(scenario: impl Fn(&mut Order)) {
+    play(at_most(), scenario);
+}
+
+fn play(at_most: u64, scenario: impl Fn(&mut Order)) {
     let start = std::env::var("ORDER").unwrap_or_default();
     let start = start.split(',').filter_map(|n| n.trim().parse().ok());
     let order = RefCell::new(Order {
@@ -67,7 +71,7 @@ pub fn in_every_order(scenario: impl Fn(&mut Order)) {
         let told = Told(&order);
         scenario(&mut told.0.borrow_mut());
         runs += 1;
-        if runs >= at_most() || !order.borrow_mut().advance() {
+        if runs >= at_most || !order.borrow_mut().advance() {
             break;
         }
     }
@@ -103,7 +107,7 @@ impl Drop for Told<'_> {
 #[test]
 fn every_order_is_played_once() {
     let seen = RefCell::new(Vec::new());
-    in_every_order(|order| {
+    play(u64::MAX, |order| {
         let mut items = ['a', 'b', 'c'];
         order.shuffle(&mut items);
         seen.borrow_mut().push((items, order.choose(2)));

@@ -125,9 +125,10 @@ async fn an_import_asks_again_when_the_server_finds_its_requests_too_many() {
     let left = Arc::clone(&refusals);
     let refuse = from_fn(move |request: Request, next: Next| {
         let is_refused = request.method() == "POST" && left.forget_permits(1) == 1;
+        let status = r#"{"kind": "Status", "reason": "TooManyRequests", "message": "later"}"#;
         async move {
             match is_refused {
-                true => StatusCode::TOO_MANY_REQUESTS.into_response(),
+                true => (StatusCode::TOO_MANY_REQUESTS, status).into_response(),
                 false => next.run(request).await,
             }
         }
