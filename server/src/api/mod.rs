@@ -52,6 +52,7 @@ mod protobuf;
 mod query;
 mod read;
 mod reviews;
+mod shared_reads;
 mod strategic;
 mod table;
 mod target;
@@ -64,12 +65,13 @@ use std::sync::Arc;
 use axum::extract::DefaultBodyLimit;
 use axum::routing::get;
 use axum::{Extension, Router, middleware};
-use ipledger_core::api::Kind;
+use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::blocks::Blocks;
 use ipledger_core::gc::Collector;
-use ipledger_core::store::Store;
+use ipledger_core::store::{Store, StoreError};
 use tokio::sync::watch as flag;
 
+use self::shared_reads::SharedReads;
 use crate::access::Access;
 #[cfg(feature = "kube")]
 use crate::connections::Routes;
@@ -100,6 +102,8 @@ pub struct ApiState {
     /// Whether objects are pruned, defaulted and validated by the schemas of their kinds.
     schemas: bool,
     turns: Arc<turns::Turns>,
+    pool_reads: Arc<SharedReads<(), Result<Arc<overlap::Pools>, StoreError>>>,
+    namespace_reads: Arc<SharedReads<Key, Result<Object, StoreError>>>,
 }
 
 impl ApiState {
@@ -116,6 +120,8 @@ impl ApiState {
             access: None,
             schemas: true,
             turns: Arc::default(),
+            pool_reads: Arc::default(),
+            namespace_reads: Arc::default(),
         }
     }
 

@@ -4,17 +4,19 @@ use ipledger_core::api::{Key, Kind, Namespace};
 use ipledger_core::store::rules::check_preconditions;
 use ipledger_core::store::{ListOptions, Part, Preconditions, ReadAt, Store, StoreError, StoreExt};
 
+use super::ApiState;
 use super::patch::TRIES;
 use super::query::Run;
 use crate::controllers::{CONTENT, is_content};
 
 /// Looks for the namespace of a new object, and makes it if need be.
-pub(super) async fn provide(store: &dyn Store, of: &Key, run: Run) -> Result<(), StoreError> {
+pub(super) async fn provide(api: &ApiState, of: &Key, run: Run) -> Result<(), StoreError> {
     if !is_content(of.kind) {
         return Ok(());
     }
-    let key = Key::cluster(Kind::Namespace, &of.namespace);
-    match store.get(&key, ReadAt::Latest).await {
+    let (store, key) = (&*api.store, Key::cluster(Kind::Namespace, &of.namespace));
+    let read = store.get(&key, ReadAt::Latest);
+    match api.namespace_reads.get(key.clone(), read).await {
         Ok(found) if found.metadata.is_deleting() => Err(StoreError::Forbidden {
             key: of.clone(),
             reason: format!(

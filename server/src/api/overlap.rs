@@ -3,6 +3,9 @@
 //!
 //! Writes to two servers at the same moment can both pass. `ipledger ipam check` finds the overlap then.
 
+use std::sync::Arc;
+
+use futures::TryFutureExt;
 use futures::future::OptionFuture;
 use ipledger_core::api::{
     IPAddress, IPAddressClass, IPHolder, IPPool, IPPoolSpec, IPReservation, IPReservationSpec, Key,
@@ -51,7 +54,11 @@ pub(super) async fn check(
     let turn = (new.kind != Kind::IPAddress).then(|| api.turns.of(Subject::Ranges));
     let turn = OptionFuture::from(turn).await;
     let (store, key) = (&*api.store, new.key());
-    let pools = Pools::read(store, Some(&key)).await?;
+    let read = Pools::read(store, Some(&key)).map_ok(Arc::new);
+    let pools = match new.kind {
+        Kind::IPAddress => api.pool_reads.get((), read).await?,
+        _ => read.await?,
+    };
     let found = match new.kind {
         Kind::IPPool => pools.against_pool(store, &gained).await?,
         Kind::IPReservation => {
@@ -108,11 +115,7 @@ impl Pools {
     ) -> Result<Pools, StoreError> {
         let mut pools = store.list_all::<IPPoolSpec>().await?;
         pools.retain(|pool| Some(&pool.key()) != written);
-        // They only matter in a pool, and an import asks this for each of its addresses.
-        let reservations = match written {
-            Some(key) if key.kind == Kind::IPAddress && pools.is_empty() => Vec::new(),
-            _ => store.list_all::<IPReservationSpec>().await?,
-        };
+        let reservations = store.list_all::<IPReservationSpec>().await?;
         // One that is being deleted goes with its last finalizer, without another check.
         let stays = |r: &&IPReservation| Some(&r.key()) != written && !r.metadata.is_deleting();
         let others = reservations.iter().filter(stays);

@@ -70,7 +70,7 @@ pub(super) async fn store_new(
     let _ranges = overlap::check(api, None, &object).await?;
     // After the look at who writes it: this finalizer is the server's own.
     held::protect(&mut object);
-    namespaces::provide(store, &object.key(), run).await?;
+    namespaces::provide(api, &object.key(), run).await?;
     Ok(match generated_from(&object) {
         Some(base) => create_generated(store, object, &base, run).await?,
         None => create_once(store, object, run).await?,

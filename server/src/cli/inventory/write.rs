@@ -42,6 +42,8 @@ pub(super) async fn write(
     ledger: &Ledger,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
+    // Each request in flight has a connection, and some systems allow a process 256 files.
+    let _ = rlimit::increase_nofile_limit(4 * AT_ONCE as u64);
     let addresses = plan.steps.iter().filter(|step| step.writes_address);
     let claims = plan.claims();
     let total = addresses.clone().count() + plan.classes.len() + claims.len();
