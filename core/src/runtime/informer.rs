@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::future::{Future, pending};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use futures::future::{BoxFuture, Shared};
+use futures::future::{BoxFuture, Shared, join_all};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use tokio::task::JoinSet;
@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use super::reflector::{Reflector, Sink};
 use super::{Change, Clock, ControllerError, Listing, Mirror, Progress};
 use crate::api::Kind;
-use crate::store::{Revision, Store, WatchEvent};
+use crate::store::{ListOptions, Revision, Store, WatchEvent};
 
 /// Receives the changes that an [`Informer`] sees.
 pub trait Observer: Send + Sync + 'static {
@@ -59,7 +59,8 @@ struct Cache {
 pub struct Informer {
     watches: Watches,
     progress: Progress,
-    observers: Mutex<Vec<Arc<dyn Observer>>>,
+    /// Each with a lock of its own, so that a slow one holds up only the kinds that it hears of.
+    observers: Vec<(Arc<dyn Observer>, Mutex<()>)>,
 }
 
 impl Informer {
@@ -93,12 +94,9 @@ impl Informer {
 
     async fn follow(self) -> ControllerError {
         let informer = Arc::new(self);
-        let is_wanted = |kind: &Kind| {
-            let observers = lock(&informer.observers);
-            observers.iter().any(|one| one.kinds().contains(kind))
-        };
+        let is_wanted = |kind: &Kind| informer.of(*kind).next().is_some();
         let kinds = Kind::ALL.into_iter().filter(is_wanted);
-        let watches: Vec<Arc<Watch>> = kinds.map(|kind| informer.join(kind)).collect();
+        let watches = join_all(kinds.map(|kind| informer.join(kind))).await;
         let failures = watches.iter().map(|watch| watch.failed.clone());
         match FuturesUnordered::from_iter(failures).next().await {
             Some(error) => error,
@@ -108,7 +106,8 @@ impl Informer {
     }
 
     /// Tells the observers what is cached of the kind, and from then on each change.
-    fn join(self: &Arc<Self>, kind: Kind) -> Arc<Watch> {
+    async fn join(self: &Arc<Self>, kind: Kind) -> Arc<Watch> {
+        self.watches.disown_if_ahead(kind).await;
         let watch = self.watches.of(kind);
         let mut cache = lock(&watch.cache);
         self.tell(kind, &cache.mirror, &cache.mirror.replay());
@@ -118,17 +117,26 @@ impl Informer {
         watch
     }
 
+    fn of(&self, kind: Kind) -> impl Iterator<Item = &(Arc<dyn Observer>, Mutex<()>)> {
+        let all = self.observers.iter();
+        all.filter(move |(observer, _)| observer.kinds().contains(&kind))
+    }
+
     fn tell(&self, kind: Kind, mirror: &Mirror, changes: &[Change]) {
-        let observers = lock(&self.observers);
-        let of_kind = || observers.iter().filter(|one| one.kinds().contains(&kind));
-        of_kind().for_each(|observer| observer.observe(changes));
+        let each = |tell: &dyn Fn(&dyn Observer)| {
+            for (observer, turn) in self.of(kind) {
+                let _turn = lock(turn);
+                tell(&**observer);
+            }
+        };
+        each(&|observer| observer.observe(changes));
         let revision = mirror.reached(kind);
         if revision == Revision::default() {
             // The first listing goes on.
             return;
         }
         self.progress.advance(kind, revision);
-        of_kind().for_each(|observer| observer.reached(kind, revision));
+        each(&|observer| observer.reached(kind, revision));
     }
 }
 
@@ -144,10 +152,25 @@ impl Watches {
 
     /// An informer that shares these watches. The progress is that of its observers, too.
     pub fn informer(&self, progress: Progress, observers: Vec<Arc<dyn Observer>>) -> Informer {
+        let observers = observers.into_iter().map(|one| (one, Mutex::default()));
         Informer {
             watches: self.clone(),
             progress,
-            observers: Mutex::new(observers),
+            observers: observers.collect(),
+        }
+    }
+
+    /// Keeps new informers from a cache that may be ahead of the store, whose data were set back then. Such a cache
+    /// passes every barrier, and a collector would take the nodes that it lacks for deleted.
+    async fn disown_if_ahead(&self, kind: Kind) {
+        let open = lock(&self.open).get(&kind).and_then(Weak::upgrade);
+        let reached = open.map(|watch| lock(&watch.cache).mirror.reached(kind));
+        let Some(reached) = reached.filter(|reached| *reached > Revision::default()) else {
+            return;
+        };
+        let now = self.store.list(kind, &ListOptions::paged(1)).await;
+        if !now.is_ok_and(|page| page.revision >= reached) {
+            lock(&self.open).remove(&kind);
         }
     }
 

@@ -5,11 +5,12 @@ use std::sync::{Arc, Mutex};
 
 use tokio::task::JoinHandle;
 
-use super::PausedClock;
 use super::bench::{create, seconds};
+use super::script::{Script, Then, page};
+use super::{PausedClock, claim};
 use crate::api::Kind;
 use crate::runtime::{Change, Clock, ControllerError, MeteredStore, Observer, Progress, Watches};
-use crate::store::{MemoryStore, Revision};
+use crate::store::{MemoryStore, Revision, Store};
 
 const CLAIM: Kind = Kind::IPAddressClaim;
 
@@ -51,8 +52,10 @@ struct Process {
 
 impl Process {
     fn new() -> Process {
-        let clock = PausedClock::new();
-        let store = Arc::new(MemoryStore::default());
+        Process::on(PausedClock::new(), Arc::new(MemoryStore::default()))
+    }
+
+    fn on(clock: Arc<PausedClock>, store: Arc<dyn Store>) -> Process {
         let store = Arc::new(MeteredStore::new(store, clock.clone()));
         Process {
             watches: Watches::new(store.clone(), clock.clone()),
@@ -126,4 +129,19 @@ async fn a_watch_that_an_observer_has_broken_fails_all_its_informers() {
         let error = one.task.await.unwrap().unwrap_err();
         assert!(error.to_string().contains("panicked"), "{error}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_informer_lists_anew_when_the_store_was_set_back_behind_the_cache() {
+    let clock = PausedClock::new();
+    let listed = |revision, name| Ok(page(revision, vec![claim(name, "u", revision)], None));
+    let lists = vec![listed(9, "lost"), listed(5, "new"), listed(5, "new")];
+    let silent = || Ok((vec![], Then::FallSilent));
+    let script = Script::new(&clock, lists, vec![silent(), silent()]);
+    let process = Process::on(clock, script);
+    let first = process.follow(&[CLAIM]);
+    assert_eq!(process.open().await, 1);
+    let second = process.follow(&[CLAIM]);
+    assert_eq!(process.open().await, 2);
+    assert_eq!([first.heard(), second.heard()], ["lost", "new"]);
 }
