@@ -93,7 +93,7 @@ pub(crate) async fn open(
 /// # Errors
 /// The address cannot be listened on, or the cluster is not configured.
 pub async fn start(options: &ControllerOptions) -> Result<Server, ServeError> {
-    let (listener, address) = bind(options.listen).await?;
+    let (listener, address) = bind(options.listen)?;
     let manager = options
         .components
         .first()
@@ -126,7 +126,7 @@ pub struct AgentOptions {
 /// # Errors
 /// Other machines could ask it, the address cannot be listened on, or the cluster is not configured.
 pub async fn start_agent(options: &AgentOptions) -> Result<Server, ServeError> {
-    let (listener, address) = bind_locally(options.listen).await?;
+    let (listener, address) = bind_locally(options.listen)?;
     let store = open(&options.cluster, "ipledger-agent").await?;
     let mut server = Server::new(address, Ledger::Kubernetes(store));
     server.start_agent(listener, options.node.clone());

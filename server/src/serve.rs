@@ -19,7 +19,7 @@ use ipledger_core::binding::BinderOptions;
 use ipledger_core::blocks::Blocks;
 use ipledger_core::runtime::{Clock, Election, MeteredStore, Observer, Progress, Watches};
 use ipledger_core::store::{Store, StoreError};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket};
 #[cfg(feature = "kube")]
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch as flag;
@@ -182,8 +182,8 @@ impl Server {
         // As many as the system allows. If that cannot be changed, fewer clients fit.
         let _ = rlimit::increase_nofile_limit(u64::MAX);
         let (listener, address) = match &options.access {
-            None => bind_locally(options.listen).await?,
-            Some(_) => bind(options.listen).await?,
+            None => bind_locally(options.listen)?,
+            Some(_) => bind(options.listen)?,
         };
         let ledger = Ledger::open(&options.ledger).await?;
         let mut server = Server::new(address, ledger);
@@ -415,26 +415,35 @@ impl Server {
 }
 
 /// Listens where only this machine can ask: callers cannot be told apart yet.
-pub(crate) async fn bind_locally(
-    listen: SocketAddr,
-) -> Result<(TcpListener, SocketAddr), ServeError> {
+pub(crate) fn bind_locally(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
     match listen.ip().is_loopback() {
-        true => bind(listen).await,
+        true => bind(listen),
         false => Err(ServeError::NotLoopback { listen }),
     }
 }
 
+/// As [`TcpListener::bind`], whose backlog of 128 is too short for the connections that an import opens at once.
+fn listener_on(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = match address {
+        SocketAddr::V4(_) => TcpSocket::new_v4()?,
+        SocketAddr::V6(_) => TcpSocket::new_v6()?,
+    };
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(1_024)
+}
+
 /// Listens; port 0 takes a free one. `[::]` means every address of this machine, also where there is
 /// no IPv6.
-pub(crate) async fn bind(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
+pub(crate) fn bind(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
     let failed = |source| ServeError::Bind { listen, source };
-    let listener = match TcpListener::bind(listen).await {
+    let listener = match listener_on(listen) {
         Err(error) => match without_ipv6(listen, &error) {
             Some(instead) => {
                 tracing::warn!(
                     "there is no IPv6 here ({error}): {instead} is listened on instead of {listen}"
                 );
-                TcpListener::bind(instead).await
+                listener_on(instead)
             }
             None => Err(error),
         },

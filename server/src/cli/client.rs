@@ -446,6 +446,15 @@ impl Client {
                 return Err(self.stranger("wants to know who asks"));
             }
             let start: String = text.trim().chars().take(200).collect();
+            // Kubernetes throttles in plain text.
+            if code == 429 {
+                return Err(ClientError::Status(Status {
+                    code,
+                    reason: "TooManyRequests".to_owned(),
+                    message: format!("the server is busy; try again later (HTTP 429 {start})"),
+                    causes: Vec::new(),
+                }));
+            }
             return Err(self.protocol(format!("HTTP {code} {start}")));
         };
         Err(ClientError::Status(Status {

@@ -125,7 +125,9 @@ async fn an_import_asks_again_when_the_server_finds_its_requests_too_many() {
     let left = Arc::clone(&refusals);
     let refuse = from_fn(move |request: Request, next: Next| {
         let is_refused = request.method() == "POST" && left.forget_permits(1) == 1;
-        let status = r#"{"kind": "Status", "reason": "TooManyRequests", "message": "later"}"#;
+        // As our server says it, and as Kubernetes does.
+        let status = [r#"{"reason": "TooManyRequests"}"#, "Too many requests"];
+        let status = status[left.available_permits() % 2];
         async move {
             match is_refused {
                 true => (StatusCode::TOO_MANY_REQUESTS, status).into_response(),
