@@ -23,7 +23,7 @@ use std::process::Command;
 use ipledger_core::api::Kind;
 use ipledger_tests::kubernetes::ADMIN;
 use ipledger_tests::process::Process;
-use ipledger_tests::program::{binary, free_port};
+use ipledger_tests::program::binary;
 use ipledger_tests::tools;
 use serde_json::{Value, json};
 
@@ -61,6 +61,10 @@ impl Site {
         }
         cluster.wait_until_served();
         cluster.ctl(&["create", "namespace", "metallb-system"]);
+        // MetalLB does not start without a pod of its own.
+        cluster.create(&json!({"apiVersion": "v1", "kind": "Pod",
+            "metadata": {"name": "controller", "namespace": "metallb-system"},
+            "spec": {"containers": [{"name": "controller", "image": "metallb"}]}}));
         chart::install_with(&cluster, &ENABLED);
         let mut site = Site {
             cluster,
@@ -97,12 +101,13 @@ impl Site {
             "METALLB_DEPLOYMENT=controller".to_owned(),
         ];
         let program = tool.join("controller").display().to_string();
-        let port = format!("--port={}", free_port());
         let flags = [
             "--webhook-mode=disabled",
             "--disable-cert-rotation",
             "--ml-secret-name=",
-            &port,
+            "--pod-name=controller",
+            "--port=0",
+            "--health-probe-port=0",
         ];
         let flags = flags.map(str::to_owned);
         let arguments: Vec<String> = variables

@@ -35,6 +35,10 @@ use clap::Parser;
 use ipledger_sim::rng;
 use run::Job;
 
+/// The runs ask for millions of small things.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Runs the simulation.
 #[derive(Parser)]
 struct Options {

@@ -80,3 +80,7 @@ mod pools;
 mod rest;
 mod search;
 mod world;
+
+/// The searches ask for millions of small things.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
