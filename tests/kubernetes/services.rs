@@ -106,6 +106,7 @@ impl Site {
             "--disable-cert-rotation",
             "--ml-secret-name=",
             "--pod-name=controller",
+            // No metrics, and any free port for its health.
             "--port=0",
             "--health-probe-port=0",
         ];

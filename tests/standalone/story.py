@@ -107,7 +107,7 @@ def the_static_program_loads_no_module_of_the_host_to_look_up_a_user_or_a_name()
     on("h1", "grep -q '^passwd:.* systemd' /etc/nsswitch.conf; grep -q '^hosts:.* myhostname' /etc/nsswitch.conf")
     # Without HOME, the kubeconfig is looked for in the home folder of a user whom /etc/passwd does not have.
     stranger = "setpriv --reuid=61234 --regid=61234 --clear-groups env -i /usr/bin/ipledger"
-    assert on("h1", f"{stranger} controller 2>&1", check=False).startswith("error: ")
+    assert "failed to find the path of kubeconfig" in on("h1", f"{stranger} controller 2>&1", check=False)
     # Only myhostname knows this name.
     assert "failed to lookup address" in on("h1", f"{stranger} get claims --server https://only.localhost:7440 2>&1", check=False)
 
