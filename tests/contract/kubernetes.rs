@@ -47,10 +47,12 @@ pub(crate) const NAMESPACES: [&str; 10] = [
 
 /// Every case. If the server is not built, the trials are there but ignored.
 pub(crate) fn trials(cases: &[Case]) -> Vec<Trial> {
-    let built = ["etcd", NAME].map(|tool| ipledger_tests::tools::folder(tool).is_some());
-    let built = built == [true, true];
+    let built = ["etcd", "conda", NAME].map(|tool| ipledger_tests::tools::folder(tool).is_some());
+    let built = built == [true; 3];
     if !built {
-        eprintln!("{NAME} is not built, its cases are skipped: tests/tools/build etcd {NAME}");
+        eprintln!(
+            "{NAME} is not built, its cases are skipped: tests/tools/build etcd conda {NAME}"
+        );
     }
     let (impossible, possible): (Vec<&Case>, Vec<&Case>) = cases
         .iter()

@@ -139,8 +139,7 @@ fn listed(site: &Site, kind: &str) -> View {
 }
 
 fn install_with_helm(site: &Site, release: &str) {
-    let [helm, kubectl] = [("helm", "helm"), ("kubernetes", "kubectl")]
-        .map(|(tool, program)| tools::folder(tool).expect("it is built").join(program));
+    let [helm, kubectl] = ["helm", "kubectl"].map(tools::from_conda);
     let mut shell = Command::new("bash");
     shell.args([
         "-o",

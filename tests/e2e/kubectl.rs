@@ -45,9 +45,8 @@ struct Kubectl<'a> {
 
 impl Kubectl<'_> {
     fn new(folder: &TempDir) -> Kubectl<'_> {
-        let tools = tools::folder("kubernetes").expect("tests/tools/build kubernetes");
         Kubectl {
-            program: tools.join("kubectl"),
+            program: tools::from_conda("kubectl"),
             folder: folder.path(),
             server: Server::start(&folder.path().join("ledger.db"), &[]),
         }

@@ -107,7 +107,7 @@ fn fill(create: impl Fn(&Value) -> Result<(u16, Value), String>) {
 
 /// What a line prints, without what is another thing each time.
 fn said(line: &str, home: &Path, kubeconfig: &Path) -> String {
-    let programs = tools::folder("kubernetes").unwrap();
+    let programs = tools::folder("conda").unwrap();
     let path = std::env::var("PATH").unwrap();
     let mut shell = Command::new("bash");
     shell.args(["-c", &format!("{{ {line}\n}} 2>&1")]);

@@ -32,10 +32,7 @@ pub(crate) const RELEASE: &str = "ledger";
 pub(crate) const SYSTEM: &str = AUDITED;
 
 pub(crate) fn helm(cluster: &Cluster) -> Command {
-    let program = tools::folder("helm")
-        .expect("helm is built: tests/tools/build helm")
-        .join("helm");
-    let mut command = Command::new(program);
+    let mut command = Command::new(tools::from_conda("helm"));
     command.arg("--kubeconfig").arg(cluster.kubeconfig(ADMIN));
     // What helm keeps for itself goes with the cluster.
     for (name, folder) in [

@@ -82,12 +82,12 @@ pub(crate) use cases;
 
 fn main() {
     let arguments = Arguments::from_args();
-    let built = ["etcd", "kubernetes", "helm", "driver", "metallb", "moto"]
+    let built = ["etcd", "kubernetes", "conda", "driver", "metallb", "moto"]
         .map(|tool| ipledger_tests::tools::folder(tool).is_some());
     let built = built == [true; 6];
     if !built {
         eprintln!(
-            "the cases are skipped, build the servers: tests/tools/build etcd kubernetes helm driver metallb moto"
+            "the cases are skipped, build the servers: tests/tools/build etcd kubernetes conda driver metallb moto"
         );
     }
     let cluster = Arc::new(OnceLock::new());

@@ -132,8 +132,10 @@ async fn the_rendered_chart_is_the_chart_and_can_be_applied(cluster: Cluster) {
     let namespace = std::fs::read_to_string(chart::NAMESPACE).unwrap();
     let now = succeed(helm(&cluster).args(["template", "ipledger", CHART, "-n", SYSTEM]));
     let kept = std::fs::read_to_string(chart::MANIFESTS).unwrap();
+    // Versions of Helm differ in the empty lines between documents.
+    let lines = |text| str::lines(text).filter(|line| !line.is_empty());
     assert!(
-        kept == namespace + &now,
+        lines(&kept).eq(lines(&namespace).chain(lines(&now))),
         "run: helm template ipledger deploy/chart/ipledger -n {SYSTEM} | \
          cat deploy/manifests/namespace.yaml - >deploy/manifests/ipledger.yaml"
     );

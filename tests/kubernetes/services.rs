@@ -55,10 +55,8 @@ pub(crate) struct Site {
 impl Site {
     pub(crate) fn prepare(cluster: Cluster) -> Site {
         let tool = tools::folder("metallb").expect("it is built: tests/tools/build metallb");
-        for definition in std::fs::read_dir(tool.join("crds")).unwrap() {
-            let text = std::fs::read_to_string(definition.unwrap().path()).unwrap();
-            cluster.apply(&text);
-        }
+        let definitions = tool.join("crds").display().to_string();
+        cluster.ctl(&["apply", "--server-side", "-f", &definitions]);
         cluster.wait_until_served();
         cluster.ctl(&["create", "namespace", "metallb-system"]);
         // MetalLB does not start without a pod of its own.

@@ -35,7 +35,7 @@ pub const NOBODY: &str = "nobody";
 /// An API server and its etcd.
 pub struct Kubernetes {
     folder: TempDir,
-    programs: PathBuf,
+    program: PathBuf,
     etcd: Etcd,
     authority: Authority,
     port: u16,
@@ -46,17 +46,18 @@ pub struct Kubernetes {
 }
 
 impl Kubernetes {
-    /// Starts one and waits until it is ready; `None` if etcd or Kubernetes is not built.
+    /// Starts one and waits until it is ready; `None` if etcd, Kubernetes or kubectl is not there.
     ///
     /// # Panics
     /// It does not start.
     pub fn start() -> Option<Kubernetes> {
-        let programs = tools::folder("kubernetes")?;
+        let program = tools::folder("kubernetes")?.join("kube-apiserver");
+        tools::folder("conda")?;
         let etcd = Etcd::start(&EtcdOptions::default())?;
         let authority = Authority::new();
         let mut kubernetes = Kubernetes {
             folder: tempfile::tempdir().expect("a temporary folder"),
-            programs,
+            program,
             etcd,
             authority,
             port: 0,
@@ -155,7 +156,7 @@ impl Kubernetes {
         let mut said = String::new();
         for _ in 0..5 {
             let port = free_port();
-            let mut process = manager::start(&self.programs, self.folder.path(), port);
+            let mut process = manager::start(self.folder.path(), port);
             let health = self.user_at(port, ADMIN_TOKEN);
             let healthy = process.wait_until(|| {
                 let answer = health.ask("GET", "/healthz", None);
@@ -218,7 +219,7 @@ impl Kubernetes {
 
     /// `kubectl` as the administrator.
     pub fn kubectl(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(self.programs.join("kubectl"));
+        let mut command = Command::new(tools::from_conda("kubectl"));
         command.arg("--kubeconfig").arg(self.kubeconfig(ADMIN));
         command.args(arguments);
         command
@@ -316,9 +317,8 @@ impl Kubernetes {
             format!("--audit-log-path={}", file("audit-log")),
         ];
         let log = self.folder.path().join("log");
-        let program = self.programs.join("kube-apiserver");
         let before = self.audit_length();
-        let mut process = Process::start(&program, &arguments, &log);
+        let mut process = Process::start(&self.program, &arguments, &log);
         process.wait_until(|| {
             let answer = self.ask("GET", "/readyz", None);
             answer.is_ok_and(|(code, _)| code == 200)

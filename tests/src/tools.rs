@@ -17,6 +17,15 @@ pub fn folder(tool: &str) -> Option<PathBuf> {
     found.clone()
 }
 
+/// `kubectl`, `helm` or `kube-controller-manager`, which come from conda-forge.
+///
+/// # Panics
+/// They are not installed.
+pub fn from_conda(program: &str) -> PathBuf {
+    let folder = folder("conda").expect("tests/tools/build conda");
+    folder.join(program)
+}
+
 fn ask(tool: &str) -> Option<PathBuf> {
     let build = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/build");
     let output = Command::new(&build).args(["--if-built", tool]).output();

@@ -5,6 +5,7 @@
 use std::path::Path;
 
 use crate::process::Process;
+use crate::tools;
 
 /// As whom it comes to the API server, which has roles for this user.
 pub(super) const USER: &str = "system:kube-controller-manager";
@@ -14,7 +15,7 @@ const CONTROLLERS: &str = "namespace-controller,garbage-collector-controller,\
     endpointslice-controller";
 
 /// Starts it with the files of the API server; it answers for its health on this port.
-pub(super) fn start(programs: &Path, folder: &Path, port: u16) -> Process {
+pub(super) fn start(folder: &Path, port: u16) -> Process {
     let file = |name: &str| folder.join(name).display().to_string();
     let kubeconfig = file(USER);
     let arguments = [
@@ -35,6 +36,6 @@ pub(super) fn start(programs: &Path, folder: &Path, port: u16) -> Process {
         "--kube-api-qps=200".to_owned(),
         "--kube-api-burst=400".to_owned(),
     ];
-    let program = programs.join("kube-controller-manager");
+    let program = tools::from_conda("kube-controller-manager");
     Process::start(&program, &arguments, &folder.join("manager-log"))
 }
