@@ -81,7 +81,7 @@ struct Options {
     /// Only the script of this seed, with its whole course.
     #[arg(long, group = "one")]
     script: Option<u64>,
-    /// Run each seed once instead of comparing two runs of it.
+    /// Compare no two runs. Otherwise a single seed, and every tenth of many, is run twice.
     #[arg(long)]
     once: bool,
     /// Run the seeded bugs instead, all or the one of this name: each has to be caught.
@@ -135,11 +135,12 @@ fn main() -> ExitCode {
             };
             let to = |n: u64| options.from..options.from + n;
             let steps = options.steps;
-            let seeds = to(options.seeds.unwrap_or(200));
-            jobs.extend(seeds.map(|seed| Job::Seed { seed, steps }));
             jobs.extend(to(options.crowds).map(|seed| Job::Crowd { seed, steps }));
             jobs.extend(to(options.scripts).map(|seed| Job::Script { seed }));
             jobs.extend(to(options.clusters).map(|seed| Job::Cluster { seed }));
+            // Last, so that a time box cuts off only some of the many.
+            let seeds = to(options.seeds.unwrap_or(200));
+            jobs.extend(seeds.map(|seed| Job::Seed { seed, steps }));
             let bounds = run::Bounds {
                 failures: options.failures,
                 time: options.minutes.map(|n| Duration::from_secs(60 * n)),

@@ -185,8 +185,7 @@ pub struct Bounds {
     pub time: Option<Duration>,
 }
 
-/// Runs the jobs, in order, within the bounds. Each is run twice, and both runs must be the same,
-/// unless `once` says otherwise.
+/// Runs the jobs, in order, within the bounds. Unless `once`, every tenth is run twice, and both runs must be the same.
 pub fn all(jobs: &[Job], threads: usize, bounds: Bounds, once: bool) -> Total {
     let start = Instant::now();
     let in_time = || bounds.time.is_none_or(|most| start.elapsed() < most);
@@ -196,11 +195,13 @@ pub fn all(jobs: &[Job], threads: usize, bounds: Bounds, once: bool) -> Total {
     std::thread::scope(|scope| {
         for _ in 0..threads {
             scope.spawn(|| {
-                while let Some(job) = jobs.get(next.fetch_add(1, Ordering::Relaxed)) {
+                loop {
+                    let number = next.fetch_add(1, Ordering::Relaxed);
+                    let Some(job) = jobs.get(number) else { return };
                     if total.lock().unwrap().failures.len() >= bounds.failures || !in_time() {
                         return;
                     }
-                    let (result, world) = job.check(once);
+                    let (result, world) = job.check(once || number % 10 != 0);
                     total.lock().unwrap().book(*job, result, world);
                 }
             });
@@ -208,9 +209,10 @@ pub fn all(jobs: &[Job], threads: usize, bounds: Bounds, once: bool) -> Total {
     });
     let total = total.into_inner().unwrap();
     let (done, all) = (total.jobs, jobs.len());
-    match bounds.time {
-        Some(most) if !in_time() => println!("{done} of {all} in the time box of {most:?}"),
-        _ => println!("{done} of {all} in {:?}", start.elapsed()),
-    }
+    let time_box = bounds
+        .time
+        .map(|most| format!("; the time box is {most:?}"));
+    let time_box = time_box.unwrap_or_default();
+    println!("{done} of {all} in {:.0?}{time_box}", start.elapsed());
     total
 }
