@@ -29,7 +29,7 @@ pub struct ControllerStats {
 }
 
 /// A controller without its I/O: which keys are due for a pass, and what each pass leads to. The
-/// [`Controller`](super::Controller), the simulation and the scenarios drive the same one.
+/// [`Controller`](super::Controller), the simulation, the scenarios and the unit tests drive the same one.
 ///
 /// # Guarantees
 /// * No key is in two passes at once, and none in one before the changes that its last pass wrote were

@@ -30,7 +30,7 @@ macro_rules! at_every_write {
                         break;
                     }
                 }
-                let cut = $w.core.writes() as u64 >= at && !$w.core.queue.is_empty();
+                let cut = $w.core.writes() as u64 >= at && !$w.core.is_idle();
                 assert_safe(&$w).await;
                 $w.restart().await;
                 $w.settle_and_stay_quiet().await;

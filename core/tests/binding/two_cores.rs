@@ -100,9 +100,13 @@ async fn act(w: &World, dice: &mut Dice, last: &mut u32) {
 }
 
 async fn any(core: &mut Core, dice: &mut Dice) -> Option<()> {
-    let n = core.queue.len() as u64;
-    let work = core.queue.iter().nth(dice.roll(n.max(1)) as usize)?.clone();
-    core.queue.remove(&work);
+    let due = core.take_due();
+    let work = due
+        .get(dice.roll(due.len().max(1) as u64) as usize)?
+        .clone();
+    for other in due.iter().filter(|key| **key != work) {
+        core.skip(other, true);
+    }
     core.pass_over(work).await;
     Some(())
 }
@@ -145,7 +149,7 @@ async fn history(seed: u64) -> Result<(), String> {
         let two = any(&mut other, &mut dice).await;
         w.core.sync();
         other.sync();
-        if one.is_none() && two.is_none() && w.core.queue.is_empty() && other.queue.is_empty() {
+        if one.is_none() && two.is_none() && w.core.is_idle() && other.is_idle() {
             rest = true;
             break;
         }

@@ -56,7 +56,9 @@ async fn a_claim_that_was_woken_and_is_gone_passes_the_address_on() {
     w.address("192.0.2.1", "c").await;
     // The address becomes available, which wakes the first claim; that goes before its pass.
     w.core.sync();
-    w.core.queue.retain(|work| work.kind == Kind::IPAddress);
+    for key in w.core.take_due() {
+        w.core.skip(&key, key.kind == Kind::IPAddress);
+    }
     w.core.pass().await;
     w.core.sync();
     w.delete_claim("a").await;
@@ -128,12 +130,15 @@ async fn who_loses_the_race_for_an_address_wakes_nobody_until_its_view_has_moved
     let give = |a: &mut IPAddress| a.spec.claim_ref = names_claim("d", &uid);
     w.edit_address("192.0.2.1", give).await;
     let first = Key::claim("ns", "a");
-    w.core.queue.clear();
+    for key in w.core.take_due() {
+        w.core.skip(&key, false);
+    }
     for _ in 0..20 {
         let next = w.core.pass_over(first.clone()).await;
         assert_eq!(next, Some(Next::Again));
-        assert_eq!(w.core.queue.iter().collect::<Vec<_>>(), [&first]);
+        assert_eq!(w.core.take_due(), std::slice::from_ref(&first));
     }
+    w.core.skip(&first, true);
     w.settle_and_stay_quiet().await;
     w.assert_bound("d", &["192.0.2.1"]).await;
     // And no turn is lost.

@@ -15,7 +15,7 @@ use ipledger_core::api::{
 use ipledger_core::binding::Binder;
 use ipledger_core::net::Ip;
 use ipledger_core::runtime::{
-    Clock, Event, EventSink, Executor, Mirror, Next, Progress, Reconciler,
+    Clock, Engine, Event, EventSink, Executor, Mirror, Next, Pass, Progress, Reconciler,
 };
 use ipledger_core::store::{
     MemoryStore, Part, Preconditions, ReadAt, Store, StoreExt, WatchFrom, WatchOptions, WatchStream,
@@ -53,14 +53,15 @@ impl EventSink for Heard {
     }
 }
 
-/// One binding core with its view and its queue.
+/// One binding core with its view and its engine.
 pub struct Core {
     pub store: Arc<Watched>,
-    binder: Executor<Binder>,
+    engine: Engine<Executor<Binder>>,
+    /// The time of the engine. It moves only to end a back-off, so that no test has to wait for one.
+    now: Duration,
     mirror: Mirror,
     progress: Progress,
     watches: Vec<(Kind, WatchStream)>,
-    pub queue: BTreeSet<Key>,
     heard: Arc<Heard>,
     /// Passes since the core was started.
     pub passes: usize,
@@ -93,11 +94,11 @@ impl Core {
         }
         Core {
             store,
-            binder,
+            engine: Engine::new(Arc::new(binder)),
+            now: Duration::ZERO,
             mirror: Mirror::new(),
             progress,
             watches,
-            queue: BTreeSet::new(),
             heard,
             passes: 0,
         }
@@ -113,28 +114,57 @@ impl Core {
         for (kind, stream) in self.watches.iter_mut().filter(|(k, _)| kinds.contains(k)) {
             while let Some(item) = stream.next().now_or_never() {
                 let event = item.expect("the watch goes on").expect("the watch is well");
-                for change in self.mirror.apply(*kind, &event) {
-                    self.queue.extend(self.binder.observe(&change));
-                }
+                self.engine.observe(&self.mirror.apply(*kind, &event));
+                self.engine.reached(*kind, event.revision());
                 self.progress.advance(*kind, event.revision());
             }
         }
     }
 
-    /// One pass over the first key, without looking at the store before.
+    /// Takes the next key that is due, or that waits for a retry, from the engine.
+    fn next(&mut self) -> Option<Key> {
+        if !self.engine.is_due(self.now) && !self.is_idle() {
+            self.now = self.engine.next_deadline()?;
+        }
+        self.engine.next(self.now)
+    }
+
+    /// Takes all keys that are due from the engine. Each has to get its pass, or to be skipped.
+    pub fn take_due(&mut self) -> Vec<Key> {
+        let first = self.next();
+        let others = std::iter::from_fn(|| self.engine.next(self.now));
+        first.into_iter().chain(others).collect()
+    }
+
+    /// Gives a key back to the engine without a pass; it is due again if `again`.
+    pub fn skip(&mut self, key: &Key, again: bool) {
+        let pass = Pass {
+            next: if again {
+                Next::Seen(Vec::new())
+            } else {
+                Next::Wait
+            },
+            wrote: Vec::new(),
+            wake: Vec::new(),
+        };
+        self.engine.finish(key, &pass, self.now);
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.engine.is_idle()
+    }
+
+    /// One pass over the next key, without looking at the store before.
     pub async fn pass(&mut self) -> Option<Next> {
-        let work = self.queue.pop_first()?;
+        let work = self.next()?;
         self.pass_over(work).await
     }
 
-    /// One pass over a key.
+    /// One pass over a key, whether or not it is due.
     pub async fn pass_over(&mut self, work: Key) -> Option<Next> {
         self.passes += 1;
-        let pass = self.binder.reconcile(&work).await;
-        self.queue.extend(pass.wake);
-        if matches!(pass.next, Next::Seen(_) | Next::Again | Next::Failed(_)) {
-            self.queue.insert(work);
-        }
+        let pass = self.engine.reconciler().reconcile(&work).await;
+        self.engine.finish(&work, &pass, self.now);
         Some(pass.next)
     }
 
@@ -157,14 +187,11 @@ impl Core {
     async fn work(&mut self) {
         for _ in 0..5_000 {
             self.sync();
-            if self.pass().await.is_none() {
+            if self.pass().await.is_none() && self.is_idle() {
                 return;
             }
         }
-        panic!(
-            "the core does not come to rest; still queued: {:?}",
-            self.queue
-        );
+        panic!("the core does not come to rest; due: {:?}", self.take_due());
     }
 
     pub fn writes(&self) -> usize {
@@ -186,7 +213,7 @@ impl Core {
 
     /// Asks for a pass over everything, as the periodic safety net does.
     pub fn resync(&mut self) {
-        self.queue.extend(self.binder.all_keys());
+        self.engine.resync();
     }
 }
 
