@@ -123,6 +123,17 @@ fn a_parked_address_can_be_released_and_the_claim_keeps_its_own() {
         "192.0.2.5\n"
     );
     assert_eq!(ledger.prints("claim web --class pool"), "192.0.2.0\n");
+    // One that names the claim without its uid is parked, too.
+    let mut third = second;
+    third["metadata"]["name"] = "ip-192-0-2-6".into();
+    third["spec"]["address"] = "192.0.2.6".into();
+    third["spec"]["claimRef"]["uid"] = "".into();
+    ledger.create("ipaddresses", &third);
+    wait_for("it is shown as parked", || {
+        let described = ledger.prints("describe claim web");
+        let mut lines = described.lines();
+        lines.any(|line| line.contains("ip-192-0-2-6") && line.contains("parked"))
+    });
 }
 
 #[test]

@@ -73,7 +73,8 @@ fn deletion(view: &AddressView) -> Result<Plan, Vec<Need>> {
     {
         match holder(view, claim_ref) {
             Holder::Live(_) if !is_parked(address, &claim_ref.uid) => {
-                return Ok(Plan::default());
+                let stands = says_bound_to(address, &claim_ref.uid);
+                return Ok(Plan::of(stands.then(|| confirmation(address)).flatten()));
             }
             Holder::Unproven => return Err(vec![Need::Read(claim_ref.key())]),
             Holder::Live(_) | Holder::Leaving | Holder::Gone => {}
@@ -132,7 +133,9 @@ fn settle(view: &AddressView, address: &IPAddress) -> Result<Plan, Vec<Need>> {
             let phase = phase_or_bound(address);
             Ok(status(view, address, valid, phase, |_| {}))
         }
-        Holder::Gone | Holder::Unproven if is_reclaimed(address, valid) => Ok(Plan::default()),
+        Holder::Gone | Holder::Unproven if is_reclaimed(address, valid) => {
+            Ok(Plan::of(confirmation(address)))
+        }
         Holder::Unproven => Err(vec![Need::Read(claim_ref.key())]),
         Holder::Gone => Ok(reclaim(view, address)),
     }
@@ -154,13 +157,13 @@ fn bound(
         return Err(vec![Need::Read(claim.key())]);
     }
     if is_parked(address, &claim.metadata.uid) {
-        let message = format!(
-            "kept aside for claim {}/{}, which has another or does not ask for it; it goes with the \
-             claim, or serves once an admin lets it",
-            claim.metadata.namespace, claim.metadata.name
-        );
-        let verdict = Verdict::no(reason::PARKED, message);
-        return Ok(unbound(view, address, valid, AddressPhase::Bound, verdict));
+        return Ok(unbound(
+            view,
+            address,
+            valid,
+            AddressPhase::Bound,
+            parked(claim),
+        ));
     }
     let is_reported = reported(claim).any(|e| e.name == address.metadata.name);
     if valid && is_reported && !says_bound_to(address, &claim.metadata.uid) {
@@ -169,8 +172,41 @@ fn bound(
         mark_bound(&mut marked, claim, for_good, view.now);
         return Ok(Plan::of([Write::update_status(marked)]));
     }
-    let held = |address: &mut IPAddress| address.unsay(condition::RECLAIMED);
+    let held = |address: &mut IPAddress| {
+        address.unsay(condition::RECLAIMED);
+        if says_bound_to(address, &claim.metadata.uid) {
+            confirm(address);
+        }
+    };
     Ok(status(view, address, valid, AddressPhase::Bound, held))
+}
+
+fn parked(claim: &IPAddressClaim) -> Verdict {
+    let message = format!(
+        "kept aside for claim {}/{}, which has another or does not ask for it; it goes with the \
+         claim, or serves once an admin lets it",
+        claim.metadata.namespace, claim.metadata.name
+    );
+    Verdict::no(reason::PARKED, message)
+}
+
+/// Says that `Bound` and `Reclaimed` hold for this generation, too: clients that wait ignore a condition of an older one.
+/// Their text stays, because it records how the address was bound.
+fn confirm(address: &mut IPAddress) {
+    let conditions = address.status.iter_mut().flat_map(|s| &mut s.conditions);
+    for said in conditions.filter(|c| [condition::BOUND, condition::RECLAIMED].contains(&&*c.type_))
+    {
+        if let Some(observed) = &mut said.observed_generation {
+            *observed = address.metadata.generation.max(*observed);
+        }
+    }
+}
+
+/// The write that does nothing but [`confirm`], if one is needed.
+fn confirmation(address: &IPAddress) -> Option<Write> {
+    let mut confirmed = address.clone();
+    confirm(&mut confirmed);
+    (confirmed.status != address.status).then(|| Write::update_status(confirmed))
 }
 
 /// Used by something outside the ledger: offered to nobody until an admin clears the mark.
@@ -201,10 +237,13 @@ fn pre_bound(
             Err(vec![Need::Read(claim_ref.key())])
         };
     }
-    let verdict = Verdict::no(
-        reason::WAITING_FOR_CLAIM,
-        format!("kept for claim {}/{}", claim_ref.namespace, claim_ref.name),
-    );
+    let verdict = match &view.claim.object {
+        Some(claim) if is_parked(address, &claim.metadata.uid) => parked(claim),
+        _ => Verdict::no(
+            reason::WAITING_FOR_CLAIM,
+            format!("kept for claim {}/{}", claim_ref.namespace, claim_ref.name),
+        ),
+    };
     let mut plan = unbound(view, address, valid, AddressPhase::Pending, verdict);
     plan.again_after = (!waits_for_ever).then(|| view.grace - view.waited);
     Ok(plan)

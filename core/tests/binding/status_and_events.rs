@@ -1,6 +1,6 @@
 //! What is said, to whom, and how often.
 
-use ipledger_core::api::{AddressPhase, Key, Kind, find_condition, names};
+use ipledger_core::api::{AddressPhase, IPAddress, Key, Kind, find_condition, names};
 use ipledger_core::runtime::{Event, EventKind};
 use ipledger_core::store::{Part, ReadAt, Store};
 
@@ -278,6 +278,52 @@ async fn the_conditions_of_an_address_are_of_the_generation_that_the_core_made()
         let generation = Some(address.metadata.generation);
         assert_eq!(bound.observed_generation, generation, "{ip}");
     }
+}
+
+#[tokio::test]
+async fn the_condition_of_an_address_follows_an_edit_of_its_spec_and_says_what_it_said() {
+    for state in ["held", "lost", "marked for deletion", "released"] {
+        let mut w = World::new().await;
+        w.class("c").await;
+        w.address("192.0.2.1", "c").await;
+        w.claim_with("a", of_class("c")).await;
+        w.settle().await;
+        let lose = |a: &mut IPAddress| {
+            a.status.get_or_insert_default().phase = Some(AddressPhase::Lost);
+        };
+        match state {
+            "lost" => w.edit_address_status("192.0.2.1", lose).await,
+            "marked for deletion" => w.delete_address("192.0.2.1").await,
+            "released" => w.delete_claim("a").await,
+            _ => {}
+        }
+        w.settle().await;
+        let bound = |a: &IPAddress| find_condition(a.conditions(), "Bound").unwrap().clone();
+        let mut said = bound(&w.get_address("192.0.2.1").await);
+        w.edit_address("192.0.2.1", |a| a.spec.class_name = "d".to_owned())
+            .await;
+        w.settle_and_stay_quiet().await;
+        let address = w.get_address("192.0.2.1").await;
+        said.observed_generation = Some(address.metadata.generation);
+        assert_eq!(bound(&address), said, "{state}");
+    }
+}
+
+#[tokio::test]
+async fn an_address_that_is_parked_before_it_has_the_uid_of_the_claim_says_that_it_is_parked() {
+    let mut w = World::new().await;
+    w.class("c").await;
+    w.address("192.0.2.1", "c").await;
+    w.claim_with("a", of_class("c")).await;
+    w.settle().await;
+    w.address_with("192.0.2.2", "c", |a| {
+        a.spec.claim_ref = names_claim("a", "")
+    })
+    .await;
+    w.settle_and_stay_quiet().await;
+    let address = w.get_address("192.0.2.2").await;
+    let bound = find_condition(address.conditions(), "Bound").unwrap();
+    assert_eq!(bound.reason, "Parked");
 }
 
 #[tokio::test]

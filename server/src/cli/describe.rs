@@ -366,6 +366,7 @@ fn held_by(address: &IPAddress, holder: &Holder) -> String {
 fn remark(address: &IPAddress, claim: &IPAddressClaim) -> &'static str {
     match Holder::new(address, Some(claim.clone())) {
         Holder::Parked(_) => "parked",
+        Holder::Awaited(_) if super::holder::is_parked(address, claim) => "parked",
         Holder::Awaited(_) if claim.phase() == Some(ClaimPhase::Bound) => "kept for the next one",
         Holder::Awaited(_) => "kept for it",
         Holder::Gone => "of an earlier claim of this name",

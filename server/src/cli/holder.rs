@@ -67,7 +67,7 @@ impl Holder {
 
 /// Whether the core has put the address aside, because the claim has another one. An administrator may
 /// have let it serve in place of a lost one; then the claim needs it.
-fn is_parked(address: &IPAddress, claim: &IPAddressClaim) -> bool {
+pub(super) fn is_parked(address: &IPAddress, claim: &IPAddressClaim) -> bool {
     let serves = claim.status.as_ref().is_some_and(|status| {
         let mut held = status.addresses.iter();
         held.any(|held| held.name == address.metadata.name)
@@ -85,7 +85,10 @@ pub(super) fn standing(address: &IPAddress, holder: &Holder, now: Timestamp) -> 
         workload => format!(", for {workload}"),
     };
     let leaving = address.metadata.is_deleting();
+    let is_protected = address.metadata.has_finalizer(names::ADDRESS_PROTECTION);
     let mut text = match holder {
+        // No claimRef brings it back.
+        _ if leaving && !is_protected => return given_back(address, now),
         Holder::Claim(_) | Holder::Hidden if leaving => {
             format!("is held by {claim}{since}{used}, and is deleted when that claim is")
         }

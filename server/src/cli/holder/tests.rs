@@ -194,8 +194,12 @@ fn an_address_on_its_way_out_says_until_when_it_rests() {
         "was given back, and rests until 2027-01-15T08:30:00Z before it is free"
     );
     assert_eq!(advice(&address, &Holder::Gone), None);
-    // It stays as long as a living claim has it.
-    let held = standing(&address, &Holder::Claim(Box::new(web(&[]))), now());
+    let claim = Holder::Claim(Box::new(web(&[])));
+    assert_eq!(standing(&address, &claim, now()), said(&address));
+    // With its protection it stays as long as a living claim has it.
+    let mut address = address.clone();
+    address.metadata.add_finalizer(names::ADDRESS_PROTECTION);
+    let held = standing(&address, &claim, now());
     assert!(
         held.ends_with("and is deleted when that claim is"),
         "{held}"
