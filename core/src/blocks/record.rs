@@ -56,7 +56,7 @@ impl IPHolderSpec {
                 return Err(Refused::HandleInUse { handle, has }.into());
             }
             // A release that has judged the allocation before must miss it.
-            self.sequence += 1;
+            self.sequence = self.sequence.saturating_add(1);
             held.sequence = self.sequence;
             return Ok((held.ips.clone(), held.sequence));
         }
@@ -94,7 +94,7 @@ impl IPHolderSpec {
         }
         self.freed.retain(|ip| !ips.contains(ip));
         self.cooling.retain(|rest| !ips.contains(&rest.ip));
-        self.sequence += 1;
+        self.sequence = self.sequence.saturating_add(1);
         let allocation = Allocation {
             sequence: self.sequence,
             since: now,
@@ -239,7 +239,7 @@ impl IPHolderSpec {
             None => self.pick(loan.family, "", usable, &used)?,
         };
         self.freed.retain(|freed| *freed != ip);
-        self.sequence += 1;
+        self.sequence = self.sequence.saturating_add(1);
         let lent = Lent {
             ip,
             to: to.to_owned(),

@@ -141,9 +141,8 @@ impl Query {
             .find(|p| !common.contains(p) && !selectable.contains(p))
         {
             return Err(ApiError::bad_request(format!(
-                "field label not supported: {path:?}; objects of kind {kind} can be selected by {}, {}",
-                common.join(", "),
-                selectable.join(", ")
+                "field label not supported: {path:?}; objects of kind {kind} can be selected by {}",
+                [&common[..], selectable].concat().join(", ")
             )));
         }
         Ok(selector)

@@ -297,6 +297,11 @@ impl Command {
     }
 }
 
+/// Reads a time to wait, in seconds. A clock cannot count to every number.
+fn seconds() -> clap::builder::RangedU64ValueParser {
+    clap::value_parser!(u64).range(..=u64::from(u32::MAX))
+}
+
 #[cfg(test)]
 mod tests {
     use clap::CommandFactory;
@@ -342,6 +347,8 @@ mod tests {
             "ipledger serve --name a\tb",
             "ipledger serve --store etcd://127.0.0.1:1/x --store-cert c.pem",
             "ipledger serve --store etcd://127.0.0.1:1/x --store-password-file p",
+            "ipledger delete claim web --wait --timeout 18446744073709551615",
+            "ipledger release web --timeout 9223372036854775807",
             "ipledger bench bind --claims 0",
             "ipledger bench bind --claims 1000001",
             "ipledger bench bind --callers 0",

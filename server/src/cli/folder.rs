@@ -17,7 +17,10 @@ impl Folder {
     pub(super) fn within(parent: &Path, purpose: &str) -> std::io::Result<Folder> {
         let name = format!("ipledger-{purpose}-{}", uuid::Uuid::new_v4());
         let path = std::path::absolute(parent.join(name))?;
-        DirBuilder::new().mode(0o700).create(&path)?;
+        DirBuilder::new().mode(0o700).create(&path).map_err(|e| {
+            let message = format!("no folder can be made in {}: {e}", parent.display());
+            std::io::Error::new(e.kind(), message)
+        })?;
         Ok(Folder(path))
     }
 

@@ -93,7 +93,12 @@ pub(super) fn check_value(value: &Value, schema: &Value, path: &str, errors: &mu
             };
             error.into_iter().for_each(refuse);
         }
-        (Some("integer"), Value::Number(n)) if n.is_u64() => {}
+        (Some("integer"), Value::Number(n)) if n.is_u64() => {
+            // Kubernetes and its clients have no larger numbers.
+            if !n.is_i64() {
+                refuse(format!("may be at most {}, not {n}", i64::MAX));
+            }
+        }
         (None, _) | (Some("boolean"), Value::Bool(_)) => {}
         (Some("object"), Value::Object(map)) => {
             check_fields(map, schema, path, errors);
@@ -238,6 +243,11 @@ mod tests {
                 "IPAddressClaim",
                 json!({"status": {"conditions": [{"type": "A", "status": "True", "observedGeneration": -1}]}}),
                 "status.conditions[0].observedGeneration: must be a whole number of 0 or more, not a number",
+            ),
+            (
+                "IPAddressClaim",
+                json!({"status": {"conditions": [{"type": "A", "status": "True", "observedGeneration": 1_u64 << 63}]}}),
+                "status.conditions[0].observedGeneration: may be at most 9223372036854775807, not 9223372036854775808",
             ),
             (
                 "IPAddressClaim",

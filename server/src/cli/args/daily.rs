@@ -23,7 +23,7 @@ pub(in crate::cli) struct ClaimArgs {
     #[arg(long)]
     pub(in crate::cli) wait: bool,
     /// How long to wait, in seconds
-    #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "wait")]
+    #[arg(long, value_name = "SECONDS", value_parser = super::seconds(), default_value_t = 60, requires = "wait")]
     pub(in crate::cli) timeout: u64,
     /// How to report
     #[arg(short, long, value_enum, default_value_t)]
@@ -36,7 +36,7 @@ pub(in crate::cli) struct ReleaseArgs {
     #[arg(value_name = "CLAIM|IP", required = true)]
     pub(in crate::cli) what: Vec<String>,
     /// How long to wait for the controllers, in seconds
-    #[arg(long, value_name = "SECONDS", default_value_t = 60)]
+    #[arg(long, value_name = "SECONDS", value_parser = super::seconds(), default_value_t = 60)]
     pub(in crate::cli) timeout: u64,
     /// How to report
     #[arg(short, long, value_enum, default_value_t)]

@@ -74,7 +74,7 @@ pub(in crate::cli) struct DeleteArgs {
     #[arg(long)]
     pub(in crate::cli) wait: bool,
     /// How long to wait, in seconds
-    #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "wait")]
+    #[arg(long, value_name = "SECONDS", value_parser = super::seconds(), default_value_t = 60, requires = "wait")]
     pub(in crate::cli) timeout: u64,
     /// How to report
     #[arg(short, long, value_enum, default_value_t)]
