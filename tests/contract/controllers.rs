@@ -10,16 +10,17 @@ use ipledger_core::runtime::{
 };
 use ipledger_core::store::Store;
 use ipledger_drivers::association::{Association, CLAIM, Pin};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::backend::Ledger;
 use crate::case::{cases, soon};
 use crate::make::*;
-use crate::sketches::Collector;
+use crate::sketches::{ADDRESSES, Announcer, Collector, WANTED};
 use crate::wrapped::RealClock;
 
 cases![
     a_collector_deletes_the_blocks_of_nodes_that_are_gone_and_no_others,
+    a_driver_keeps_the_addresses_of_its_claim_on_a_service,
     an_address_moves_from_one_service_to_the_next,
 ];
 
@@ -95,6 +96,39 @@ async fn a_collector_deletes_the_blocks_of_nodes_that_are_gone_and_no_others(l: 
     .await;
     // The next case may be given the same API server.
     delete(&**store, &Key::cluster(Kind::Node, "stays")).await;
+}
+
+async fn a_driver_keeps_the_addresses_of_its_claim_on_a_service(l: Ledger) {
+    let store = &l.store;
+    let web = Key {
+        kind: Kind::Service,
+        namespace: TEAM.to_owned(),
+        name: "web".to_owned(),
+    };
+    let service = json!({
+        "apiVersion": "v1", "kind": "Service",
+        "metadata": {"name": "web", "namespace": TEAM, "annotations": {WANTED: "web"}},
+        "spec": {"type": "LoadBalancer", "ports": [{"port": 80}]},
+    });
+    create(&**store, from(service)).await;
+    let told = async || {
+        let service = latest(&**store, &web).await;
+        service.metadata.annotation(ADDRESSES).map(str::to_owned)
+    };
+    let bind = async |status: Value| {
+        let claim = latest(&**store, &key("web")).await;
+        update_status(&**store, claim.field("status", status)).await;
+    };
+    beside(EachObject::new(Announcer), store, async {
+        create(&**store, claim("web")).await;
+        bind(json!({"phase": "Bound", "addressText": "192.0.2.1"})).await;
+        let first = Some("192.0.2.1".to_owned());
+        until("the service is told", async || told().await == first).await;
+        delete(&**store, &key("web")).await;
+        until("nothing is told any more", async || told().await.is_none()).await;
+    })
+    .await;
+    delete(&**store, &web).await;
 }
 
 /// The test plays the core.

@@ -244,6 +244,15 @@ fn what_signing_in_costs_a_bind_is_measured() {
 }
 
 #[test]
+fn the_time_and_memory_of_a_start_are_measured() {
+    let words = ["bench", "start", "--addresses=50"];
+    let said = crate::commands::Said::of(&ipledger_tests::program::cli("", &words));
+    assert_eq!(said.code, Some(0), "{said:?}");
+    assert!(said.out.contains("ready after"), "{said:?}");
+    assert!(said.out.contains("bytes an address"), "{said:?}");
+}
+
+#[test]
 fn what_the_api_costs_beside_watches_is_measured() {
     let words = [
         "bench",

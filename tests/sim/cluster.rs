@@ -1,4 +1,4 @@
-//! Nodes come and go with their blocks, and Services with their claims. A controller that knows nothing of binding
+//! Nodes come and go with their blocks, and Services with their claims. Controllers that know nothing of binding
 //! (`tests/sketches`) and association drivers look after them, with the faults that strike the core and the drivers.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ use crate::differential::furnish;
 use crate::ledger::{Ledger, Who};
 use crate::rng::Rng;
 use crate::services::{self, Balancer};
-use crate::sketches::Collector;
+use crate::sketches::{ADDRESSES, Announcer, Collector, WANTED};
 use crate::world::{Failure, World};
 
 #[derive(Clone, Copy, Debug)]
@@ -190,6 +190,32 @@ fn strangers(world: &mut World) -> Result<(), Failure> {
     Ok(())
 }
 
+/// The other sketch tells a Service the addresses of a claim that comes and goes.
+fn announced(world: &mut World, rng: &mut Rng) -> Result<(), Failure> {
+    start(world, "announcer", || Announcer);
+    let mut service = Service::named("a", "told");
+    let wanted = (WANTED.to_owned(), "k3".to_owned());
+    service.metadata.annotations.extend([wanted]);
+    world.ledger().add(Who::Tenant, &service);
+    for _ in 0..rng.between(1, 5) {
+        let act = *rng.pick(&[Act::Claim("k3"), Act::Claim("k3"), Act::GiveUp("k3")]);
+        carry_out(act, world.ledger(), &mut BTreeMap::new(), rng);
+        world.trouble_for(rng.below(60));
+    }
+    world.settle()?;
+    let claim = world.ledger().get(&key(Kind::IPAddressClaim, "k3")).ok();
+    let claim = claim.map(|claim| IPAddressClaim::from_object(&claim).expect("it is well-formed"));
+    let has = claim
+        .and_then(|claim| claim.status)
+        .unwrap_or_default()
+        .address_text;
+    let service = world.ledger().get(&service.key()).expect("it was made");
+    match service.metadata.annotation(ADDRESSES).unwrap_or_default() {
+        told if told == has => Ok(()),
+        told => Err(format!("at rest: a Service is told {told:?}, not {has:?}")),
+    }
+}
+
 fn start<P: ObjectPlanner>(world: &mut World, name: &str, planner: fn() -> P) {
     world.run(
         name.to_owned(),
@@ -242,6 +268,7 @@ pub fn play(seed: u64) -> (Result<(), Failure>, World) {
         .and_then(|()| settle(&mut world, &mut balancer))
         .and_then(|()| every_node_has_its_block(world.ledger()))
         .and_then(|()| strangers(&mut world))
+        .and_then(|()| announced(&mut world, &mut rng))
         .and_then(|()| world.finish());
     (result, world)
 }

@@ -45,7 +45,7 @@ struct Options {
     /// How many seeds, after those that have failed before: 200, and at most 2000 for each seeded bug.
     #[arg(long)]
     seeds: Option<u64>,
-    /// Stop after so many minutes, however many are left.
+    /// Stop after so many minutes, however many are left, but not before 1,200 runs.
     #[arg(long)]
     minutes: Option<u64>,
     /// The first seed.
@@ -81,7 +81,7 @@ struct Options {
     /// Only the script of this seed, with its whole course.
     #[arg(long, group = "one")]
     script: Option<u64>,
-    /// Compare no two runs. Otherwise a single seed, and every tenth of many, is run twice.
+    /// Compare no two runs. Otherwise a single seed, those that have failed before and every tenth of the others are run twice.
     #[arg(long)]
     once: bool,
     /// Run the seeded bugs instead, all or the one of this name: each has to be caught.
@@ -133,19 +133,21 @@ fn main() -> ExitCode {
                     return ExitCode::FAILURE;
                 }
             };
+            let kept = jobs.len();
+            let is_compared = |number| !options.once && (number < kept || number % 10 == 0);
             let to = |n: u64| options.from..options.from + n;
             let steps = options.steps;
             jobs.extend(to(options.crowds).map(|seed| Job::Crowd { seed, steps }));
             jobs.extend(to(options.scripts).map(|seed| Job::Script { seed }));
             jobs.extend(to(options.clusters).map(|seed| Job::Cluster { seed }));
-            // Last, so that a time box cuts off only some of the many.
+            // They come last, so that a time box cuts off plain seeds first.
             let seeds = to(options.seeds.unwrap_or(200));
             jobs.extend(seeds.map(|seed| Job::Seed { seed, steps }));
             let bounds = run::Bounds {
                 failures: options.failures,
                 time: options.minutes.map(|n| Duration::from_secs(60 * n)),
             };
-            run::all(&jobs, options.threads, bounds, options.once).report()
+            run::all(&jobs, options.threads, bounds, is_compared).report()
         }
     };
     ExitCode::from(u8::from(!well))

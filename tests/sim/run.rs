@@ -176,19 +176,29 @@ impl Total {
     }
 }
 
+/// A run that gets none of the processor in its time box must not pass on a few jobs.
+const AT_LEAST: usize = 1_200;
+
 /// When to stop before all jobs are done.
 #[derive(Clone, Copy)]
 pub struct Bounds {
     /// After so many failures.
     pub failures: usize,
-    /// After this time.
+    /// After this time, but not within the first [`AT_LEAST`] jobs.
     pub time: Option<Duration>,
 }
 
-/// Runs the jobs, in order, within the bounds. Unless `once`, every tenth is run twice, and both runs must be the same.
-pub fn all(jobs: &[Job], threads: usize, bounds: Bounds, once: bool) -> Total {
+/// Runs the jobs, in order, within the bounds. Those whose number `is_compared` are run twice, and both runs must be
+/// the same.
+pub fn all(
+    jobs: &[Job],
+    threads: usize,
+    bounds: Bounds,
+    is_compared: impl Fn(usize) -> bool + Sync,
+) -> Total {
     let start = Instant::now();
-    let in_time = || bounds.time.is_none_or(|most| start.elapsed() < most);
+    let in_time =
+        |number| number < AT_LEAST || bounds.time.is_none_or(|most| start.elapsed() < most);
     // A panic is reported with its job, at the end.
     std::panic::set_hook(Box::new(|_| {}));
     let (next, total) = (AtomicUsize::new(0), Mutex::new(Total::default()));
@@ -198,10 +208,10 @@ pub fn all(jobs: &[Job], threads: usize, bounds: Bounds, once: bool) -> Total {
                 loop {
                     let number = next.fetch_add(1, Ordering::Relaxed);
                     let Some(job) = jobs.get(number) else { return };
-                    if total.lock().unwrap().failures.len() >= bounds.failures || !in_time() {
+                    if total.lock().unwrap().failures.len() >= bounds.failures || !in_time(number) {
                         return;
                     }
-                    let (result, world) = job.check(once || number % 10 != 0);
+                    let (result, world) = job.check(!is_compared(number));
                     total.lock().unwrap().book(*job, result, world);
                 }
             });
