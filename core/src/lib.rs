@@ -22,9 +22,13 @@
 //! | which free address is it? | `binding/cache/free.rs`; for ranges `drivers/src/range/decide.rs` |
 //! | which of two addresses counts, and what makes a claim `Lost`? | `binding/counts.rs` |
 //! | what becomes of an address beside the one that counts? | `binding/surplus.rs` |
+//! | which finalizer is removed when? | the table in `docs/rules.md`, which names these files and the others |
 //! | when does the finalizer of a claim go, and what becomes of its addresses? | `binding/reclaim.rs` |
 //! | when does the finalizer of an address go? | `binding/address.rs`; that of a driver, after the cool-down: `drivers/src/kit/teardown.rs` |
 //! | when does the finalizer of an address that a Service has go? | `drivers/src/association/planner.rs` |
+//! | where does a cool-down end? | `drivers/src/kit/teardown.rs`; in a block `blocks/desk.rs` |
+//! | how does a node get blocks and addresses? | the table in `blocks/mod.rs` |
+//! | what does the collector take back, and when? | the table in `gc/mod.rs` |
 //! | what if the store refuses a write for good? | `binding/cache/mod.rs`, `refused` |
 //! | what is proven before an address is reclaimed? | `runtime/plan.rs`, `Need` |
 //! | how is a controller added? | `runtime/object_planner.rs`, and a file and a place in the list of `server/src/controllers.rs` |

@@ -33,18 +33,18 @@ use ipledger_drivers::association::Pin;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::metrics::{Metrics, Role};
-pub use association::ASSOCIATION;
-#[cfg(feature = "kube")]
-pub use association::METALLB_POOL;
-pub use binding_core::BINDING_CORE;
-pub use collector::COLLECTOR;
-pub use history::HISTORY;
-pub use namespaces::NAMESPACES;
 pub(crate) use namespaces::{CONTENT, is_content};
-pub use pools::POOLS;
 #[cfg(feature = "kube")]
 pub(crate) use provider_driver::provider_driver;
-pub use range_driver::RANGE_DRIVER;
+// On Kubernetes these run in processes of their own.
+#[cfg(feature = "kube")]
+pub use {
+    association::{ASSOCIATION, METALLB_POOL},
+    binding_core::BINDING_CORE,
+    collector::COLLECTOR,
+    pools::POOLS,
+    range_driver::RANGE_DRIVER,
+};
 
 /// A controller of this program. Each has its own file, and a place in the list `ALL`.
 #[derive(Clone, Copy)]
@@ -66,13 +66,13 @@ impl std::fmt::Debug for Component {
 
 /// Those of a server that is a whole ledger.
 pub(crate) const ALL: &[Component] = &[
-    BINDING_CORE,
-    RANGE_DRIVER,
-    ASSOCIATION,
-    POOLS,
-    COLLECTOR,
-    HISTORY,
-    NAMESPACES,
+    binding_core::BINDING_CORE,
+    range_driver::RANGE_DRIVER,
+    association::ASSOCIATION,
+    pools::POOLS,
+    collector::COLLECTOR,
+    history::HISTORY,
+    namespaces::NAMESPACES,
 ];
 
 /// For how long the history is kept if nobody says it.

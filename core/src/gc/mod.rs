@@ -7,6 +7,7 @@
 //! | what if nobody writes pods? | `live_list.rs` |
 //! | is this allocation a leak, and why? | `judge.rs` |
 //! | since when is it one, and what is due now? | `patience.rs` |
+//! | when does a block go back, also that of a deleted node? | `patience.rs` |
 //! | what do the metrics say? | `tally.rs` |
 //! | what is proven before anything is released, and in which order? | `collector.rs` |
 

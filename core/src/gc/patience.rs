@@ -98,6 +98,7 @@ impl Patience {
         let blocks = self.look_at_blocks(holder, around, &mut due);
         let rested = self.look_at_cooling(holder, around, &mut due);
         let is_left = holder.spec.allocations.len() > releases.len();
+        // `None` is all blocks: a node that is gone and has no allocation left keeps none.
         let blocks = (around.node.is_some() || is_left).then_some(blocks);
         let loans = self.look_at_loans(holder, around, &mut due);
         let is_cut_off = self.is_cut_off(holder, taken, around, &mut due);

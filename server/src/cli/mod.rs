@@ -5,6 +5,7 @@
 //! | which commands and options are there? | `args.rs` |
 //! | what is wrong with my manifest, and in which line? | `manifest.rs`, `lines.rs` |
 //! | what does `apply` write? | `apply.rs`, `printed.rs` |
+//! | which columns does `ipledger get` show? | `../tables/explained.rs`; for other kinds those of `kubectl`, in the file of the kind |
 //! | how are the server's tables laid out? | `columns.rs`, `table.rs` |
 //! | which exit code? | `exit.rs` |
 //! | how is an address claimed, released, reserved? | `claim.rs`, `release.rs`, `reserve.rs` |

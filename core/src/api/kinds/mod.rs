@@ -1,7 +1,8 @@
 //! One file a kind, which says all there is to say about it. What the rest of the program does with
 //! kinds (definitions for Kubernetes, validation, tables, paths, keys) it reads from there.
 //!
-//! A new kind is one file here and one line in the list below.
+//! A new kind is one module here and one line in the list below. (The list does not declare the modules: rustfmt
+//! would not find them.)
 
 mod address;
 mod block;
