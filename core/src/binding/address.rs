@@ -133,9 +133,10 @@ fn settle(view: &AddressView, address: &IPAddress) -> Result<Plan, Vec<Need>> {
             let phase = phase_or_bound(address);
             Ok(status(view, address, valid, phase, |_| {}))
         }
-        Holder::Gone | Holder::Unproven if is_reclaimed(address, valid) => {
-            Ok(Plan::of(confirmation(address)))
+        Holder::Unproven if is_reclaimed(address, valid) && confirmation(address).is_none() => {
+            Ok(Plan::default())
         }
+        Holder::Gone if is_reclaimed(address, valid) => Ok(Plan::of(confirmation(address))),
         Holder::Unproven => Err(vec![Need::Read(claim_ref.key())]),
         Holder::Gone => Ok(reclaim(view, address)),
     }
@@ -237,14 +238,20 @@ fn pre_bound(
             Err(vec![Need::Read(claim_ref.key())])
         };
     }
+    let may_be_parked =
+        address.metadata.annotation(names::PARKED_FOR).is_some() && !address.is_reserved();
     let verdict = match &view.claim.object {
-        Some(claim) if is_parked(address, &claim.metadata.uid) => parked(claim),
+        Some(claim) if may_be_parked && is_parked(address, &claim.metadata.uid) => parked(claim),
         _ => Verdict::no(
             reason::WAITING_FOR_CLAIM,
             format!("kept for claim {}/{}", claim_ref.namespace, claim_ref.name),
         ),
     };
     let mut plan = unbound(view, address, valid, AddressPhase::Pending, verdict);
+    // Two cores whose caches differ on the claim would overwrite each other's reason.
+    if may_be_parked && !plan.writes.is_empty() && !view.claim.proven {
+        return Err(vec![Need::Read(claim_ref.key())]);
+    }
     plan.again_after = (!waits_for_ever).then(|| view.grace - view.waited);
     Ok(plan)
 }

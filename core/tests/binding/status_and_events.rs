@@ -324,6 +324,28 @@ async fn an_address_that_is_parked_before_it_has_the_uid_of_the_claim_says_that_
     let address = w.get_address("192.0.2.2").await;
     let bound = find_condition(address.conditions(), "Bound").unwrap();
     assert_eq!(bound.reason, "Parked");
+    // A core that has not heard of the claim does not say otherwise.
+    let mut other = w.another_core().await;
+    other.sync_only(&[Kind::IPAddress]);
+    other.pass_over(address.key()).await;
+    assert_eq!(other.log(), [] as [String; 0]);
+}
+
+#[tokio::test]
+async fn a_released_address_is_not_confirmed_as_released_for_a_claim_that_the_cache_lacks() {
+    let mut w = World::new().await;
+    w.class("c").await;
+    let address = w.address("192.0.2.1", "c").await;
+    w.claim_with("a", of_class("c")).await;
+    w.settle().await;
+    w.delete_claim("a").await;
+    w.settle().await;
+    let next = names_claim("b", w.claim_with("b", of_class("c")).await.uid());
+    w.edit_address("192.0.2.1", |a| a.spec.claim_ref = next.clone())
+        .await;
+    w.core.sync_only(&[Kind::IPAddress]);
+    w.core.pass_over(address.key()).await;
+    w.assert_phase("192.0.2.1", AddressPhase::Bound).await;
 }
 
 #[tokio::test]

@@ -57,7 +57,7 @@ impl EventSink for Heard {
 pub struct Core {
     pub store: Arc<Watched>,
     engine: Engine<Executor<Binder>>,
-    /// The time of the engine. It moves only to end a back-off, so that no test has to wait for one.
+    /// The time of the engine. While work is left and none is due, it jumps to the next deadline: no test waits for a back-off.
     now: Duration,
     mirror: Mirror,
     progress: Progress,

@@ -295,10 +295,12 @@ async fn usage(State(api): State<ApiState>, caller: Caller) -> Result<Json<Usage
         reserved: pool.reserved.to_string(),
         blocks: pool.blocks,
     });
-    let blocks = usage.blocks.iter().map(|block| BlockReport {
-        cidr: block.route(),
-        node: block.spec.holder.clone(),
-        pool: block.spec.pool.name.clone(),
+    let blocks = usage.blocks.iter().filter_map(|block| {
+        Some(BlockReport {
+            cidr: block.route()?,
+            node: block.spec.holder.clone(),
+            pool: block.spec.pool.name.clone(),
+        })
     });
     // A single address is routed to the node that borrows it, before the block is to its own.
     let lent = usage.holders.iter().flat_map(|holder| {

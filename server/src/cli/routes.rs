@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::{HeldBlock, IPBlock, IPHolder, Key, Kind, Object};
-use ipledger_core::net::IpRange;
 
 use super::client::{Client, Scope};
 use super::exit::CliError;
@@ -147,9 +146,7 @@ impl Known {
 /// A block is routed to its holder, and a single address that a node has borrowed to that node.
 fn routes(object: &Object) -> Vec<Route> {
     if let Ok(block) = IPBlock::from_object(object) {
-        // What is printed goes to `ip route`, so the text of a block that was made by hand is left out.
-        let is_range = IpRange::parse(&block.spec.cidr).is_ok();
-        return Vec::from_iter(is_range.then(|| (block.route(), block.spec.holder)));
+        return Vec::from_iter(block.route().map(|cidr| (cidr, block.spec.holder)));
     }
     let Ok(holder) = IPHolder::from_object(object) else {
         return Vec::new();
@@ -169,8 +166,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_block_whose_cidr_is_no_range_has_no_route() {
-        for (cidr, count) in [("10.0.0.0/26", 1), ("default via 192.0.2.1", 0)] {
+    fn a_block_whose_cidr_is_no_prefix_has_no_route() {
+        for (cidr, count) in [
+            ("10.0.0.0/26", 1),
+            ("10.0.0.1-10.0.0.5", 0),
+            ("default via 192.0.2.1", 0),
+        ] {
             let mut block = IPBlock::named("", "b");
             block.spec.cidr = cidr.to_owned();
             assert_eq!(routes(&block.to_object().unwrap()).len(), count, "{cidr}");

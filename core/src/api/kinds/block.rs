@@ -51,10 +51,10 @@ impl IPBlock {
         format!("{}-{prefix}", first.trim_start_matches("ip-"))
     }
 
-    /// Where to route it.
-    pub fn route(&self) -> String {
-        let range = IpRange::parse(&self.spec.cidr);
-        range.map_or_else(|_| self.spec.cidr.clone(), |item| item.range.route())
+    /// Its prefix, as `ip route` takes it; `None` if `spec.cidr` was written by hand and is no prefix.
+    pub fn route(&self) -> Option<String> {
+        let range = IpRange::parse(&self.spec.cidr).ok()?.range;
+        range.prefix_len().map(|_| range.route())
     }
 }
 
