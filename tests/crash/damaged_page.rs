@@ -95,17 +95,27 @@ fn overwrite(file: &File, at: usize, bytes: &[u8]) {
 #[tokio::test]
 async fn a_page_damaged_at_run_time_is_reported_and_hurts_only_what_stands_on_it() {
     let folder = tempdir().unwrap();
-    let db = folder.path().join("ledger.db");
-    make_ledger(&db);
-    let at = victims_page(&db).await;
-    let file = OpenOptions::new().read(true).write(true).open(&db).unwrap();
-    let mut sound = vec![0; PAGE];
-    file.read_exact_at(&mut sound, at as u64).unwrap();
+    let mut attempt = 0;
+    // Where rows lie differs from run to run. The damage misses the victim if the page only has its name, or if the server
+    // has written a sound copy of the page into its log.
+    let (db, at, file, sound, server) = loop {
+        attempt += 1;
+        let db = folder.path().join(format!("{attempt}-ledger.db"));
+        make_ledger(&db);
+        let at = victims_page(&db).await;
+        let file = OpenOptions::new().read(true).write(true).open(&db).unwrap();
+        let mut sound = vec![0; PAGE];
+        file.read_exact_at(&mut sound, at as u64).unwrap();
 
-    let server = Server::start(&db, &[]);
-    overwrite(&file, at, &[0xA5; PAGE]);
-    // What the server remembers of the file is valid up to the next write.
-    assert_eq!(create(&server, "later-0").0, 201);
+        let server = Server::start(&db, &[]);
+        overwrite(&file, at, &[0xA5; PAGE]);
+        // What the server remembers of the file is valid up to the next write.
+        assert_eq!(create(&server, "later-0").0, 201);
+        if attempt == 3 || ask(&server, &claim_path(VICTIM)).0 != 200 {
+            break (db, at, file, sound, server);
+        }
+        server.kill();
+    };
     for path in [claim_path(VICTIM), CLAIMS_PATH.to_owned()] {
         let (code, answer) = ask(&server, &path);
         let message = answer["message"].as_str().unwrap_or_default();

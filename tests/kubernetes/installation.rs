@@ -100,7 +100,7 @@ impl Installation {
             }
         }
         eventually("the components work", || {
-            self.components.iter().all(Component::leads)
+            self.components.iter().all(|c| c.leads() && c.is_ready())
         });
     }
 
