@@ -3,6 +3,8 @@ use std::str::FromStr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
 
 /// A point in time in whole seconds, written as RFC 3339 in UTC (`2026-11-30T17:06:41Z`).
 ///
@@ -87,56 +89,14 @@ impl FromStr for Timestamp {
     }
 }
 
-/// Characters of `2026-11-30T17:06:41`.
-const TO_THE_SECOND: usize = 19;
-
 fn parse(text: &str) -> Option<Timestamp> {
-    let (local, rest) = text.split_at_checked(TO_THE_SECOND)?;
-    let rest = match rest.strip_prefix('.') {
-        Some(fraction) => {
-            let zone = fraction.trim_start_matches(|c: char| c.is_ascii_digit());
-            if zone.len() == fraction.len() {
-                return None;
-            }
-            zone
-        }
-        None => rest,
-    };
-    let ahead = offset(rest)?;
-    let (year, in_year) = local.split_at_checked(4)?;
-    let is_number = year.bytes().all(|b| b.is_ascii_digit());
-    let year: u64 = year.parse().ok().filter(|_| is_number)?;
-    // The calendar repeats itself after 400 years, so that a date before 1970 can be checked, too.
-    let (checked, is_before) = match year {
-        ..1970 => (2000 + year % 400, true),
-        _ => (year, false),
-    };
-    let utc = format!("{checked:04}{}Z", in_year.to_ascii_uppercase());
-    let there = Timestamp::from(humantime::parse_rfc3339(&utc).ok()?);
-    if is_before {
-        return Some(Timestamp::default());
-    }
-    let seconds = there.0.checked_add_signed(-ahead).unwrap_or_default();
+    // The parser takes any character between date and time; Kubernetes does not.
+    let has_t = matches!(text.as_bytes().get("2026-11-30".len()), Some(b'T' | b't'));
+    let time = OffsetDateTime::parse(text, &Rfc3339)
+        .ok()
+        .filter(|_| has_t)?;
+    let seconds = u64::try_from(time.unix_timestamp()).unwrap_or(0);
     Some(Timestamp::from_unix(seconds))
-}
-
-/// By how many seconds the clocks of a zone (`Z`, `+02:00`) are ahead of UTC.
-fn offset(zone: &str) -> Option<i64> {
-    if zone.eq_ignore_ascii_case("z") {
-        return Some(0);
-    }
-    let (sign, zone) = match (zone.strip_prefix('+'), zone.strip_prefix('-')) {
-        (Some(zone), _) => (1, zone),
-        (_, Some(zone)) => (-1, zone),
-        _ => return None,
-    };
-    let (hours, minutes) = zone.split_once(':')?;
-    let number = |text: &str, below: i64| {
-        let is_number = text.len() == 2 && text.bytes().all(|b| b.is_ascii_digit());
-        let number: i64 = text.parse().ok().filter(|_| is_number)?;
-        (number < below).then_some(number)
-    };
-    Some(sign * (number(hours, 24)? * 3600 + number(minutes, 60)? * 60))
 }
 
 /// The time in a condition, which keeps the spelling that somebody else gave it.
@@ -240,6 +200,7 @@ mod tests {
             "now",
             "2026-01-01",
             "2026-01-01T00:00:00",
+            "2026-01-01 00:00:00Z",
             "2026-01-01T00:00:00.Z",
             "2026-01-01T00:00:00+2:00",
             "2026-01-01T00:00:00+24:00",

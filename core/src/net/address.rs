@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
-use super::address_error::AddressError;
+use super::shown;
 use super::special::SpecialBlock;
 
 /// One address family. Ordered IPv4 first, which is the order in which both families of a claim are handled.
@@ -47,6 +47,17 @@ impl fmt::Display for Family {
     }
 }
 
+/// Why a text is not an address that the ledger accepts, and what to write instead. Positions count characters from 1.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct AddressError(String);
+
+impl AddressError {
+    fn new(text: &str, problem: impl fmt::Display) -> AddressError {
+        AddressError(format!("{:?} {problem}", shown(text)))
+    }
+}
+
 /// A valid unicast address as the ledger accepts it (rule one-ip-one-name).
 ///
 /// Never one of [`SpecialBlock`]. Ordered IPv4 before IPv6, then numerically. Printed in canonical form: dotted
@@ -66,10 +77,7 @@ impl Ip {
         let address = read_spelling(text)?;
         let number = number_of(&address);
         match SpecialBlock::overlapping(Family::of(&address), number, number) {
-            Some(block) => Err(AddressError::Special {
-                input: super::shown(text),
-                block,
-            }),
+            Some(block) => Err(AddressError::new(text, format!("is {block}"))),
             None => Ok(Self(address)),
         }
     }
@@ -78,17 +86,14 @@ impl Ip {
     ///
     /// # Errors
     ///
-    /// Those of [`Ip::parse`], and [`AddressError::NotCanonical`], which carries the canonical form.
+    /// Those of [`Ip::parse`], and another spelling; the message names the canonical one.
     pub fn parse_canonical(text: &str) -> Result<Self, AddressError> {
         let ip = Self::parse(text)?;
         if ip.to_string() == text {
-            Ok(ip)
-        } else {
-            Err(AddressError::NotCanonical {
-                input: super::shown(text),
-                canonical: ip,
-            })
+            return Ok(ip);
         }
+        let problem = format!("is not spelled canonically: the canonical form is {ip}");
+        Err(AddressError::new(text, problem))
     }
 
     /// The address's family.
@@ -174,68 +179,77 @@ impl FromStr for Ip {
 
 /// Reads the spelling alone: the result may still belong to a [`SpecialBlock`], as the network of `0.0.0.0/0` does.
 pub(super) fn read_spelling(text: &str) -> Result<IpAddr, AddressError> {
-    text.parse::<IpAddr>().map_err(|_| diagnose(text))
+    if text.is_empty() {
+        let advice = "write an IPv4 or IPv6 address, such as 192.0.2.10 or 2001:db8::10";
+        return Err(AddressError(format!("the address is empty: {advice}")));
+    }
+    text.parse()
+        .map_err(|_| AddressError::new(text, diagnose(text)))
 }
 
-/// The most helpful error for a text that the parser refused.
-fn diagnose(text: &str) -> AddressError {
-    let input = || super::shown(text);
-    if text.is_empty() {
-        return AddressError::Empty;
+/// Signs that a text is something else than one address, the most telling first.
+const SIGNS: [(&str, &str); 5] = [
+    (",", "has a comma: write one address only"),
+    (
+        "://",
+        "is a URL: write only the address, without scheme, port and path",
+    ),
+    (
+        "/",
+        "has a prefix length: write only the address, without \"/\" and what follows",
+    ),
+    (
+        "%",
+        "has a zone id: write only the address, without \"%\" and what follows",
+    ),
+    ("-", "has a dash: write one address, not a range"),
+];
+
+/// What is wrong with a text that the parser refused.
+fn diagnose(text: &str) -> String {
+    if let Some((position, character)) = (1..).zip(text.chars()).find(|(_, c)| !c.is_ascii()) {
+        return format!(
+            "has {character:?} at position {position}, which is not ASCII: type it again with plain \
+             digits, letters, dots and colons"
+        );
     }
-    if let Some((index, character)) = text.chars().enumerate().find(|(_, c)| !c.is_ascii()) {
-        return AddressError::NotAscii {
-            input: input(),
-            character,
-            position: index + 1,
-        };
-    }
-    // From the most to the least telling: a range with blanks around its dash is reported as a range.
-    if text.contains(',') {
-        return AddressError::List { input: input() };
-    }
-    if text.contains("://") {
-        return AddressError::Url { input: input() };
-    }
-    if text.contains('/') {
-        return AddressError::Prefix { input: input() };
-    }
-    if text.contains('%') {
-        return AddressError::Zone { input: input() };
-    }
-    if text.contains('-') {
-        return AddressError::Range { input: input() };
+    // Before white space: a range with blanks around its dash is reported as a range.
+    if let Some((_, problem)) = SIGNS.iter().find(|(sign, _)| text.contains(sign)) {
+        return (*problem).to_owned();
     }
     if let Some(index) = text.find(|c: char| c.is_ascii_whitespace()) {
-        return AddressError::Whitespace {
-            input: input(),
-            position: index + 1,
-        };
+        return format!("has white space at position {}: remove it", index + 1);
     }
     if text.contains(['[', ']']) {
-        return AddressError::Brackets { input: input() };
+        return "has brackets: write only the address, without \"[\" and \"]\"".to_owned();
     }
     if let Some((host, port)) = text.split_once(':')
         && let Ok(address) = host.parse::<Ipv4Addr>()
         && port.bytes().all(|b| b.is_ascii_digit())
     {
-        return AddressError::Port {
-            input: input(),
-            address,
-        };
+        return format!("has a port: write {address}");
     }
     let octets = || text.split('.');
-    let decimal = |octet: &str| !octet.is_empty() && octet.bytes().all(|b| b.is_ascii_digit());
     if octets().count() == 4
-        && octets().all(decimal)
-        && let Some(index) = octets().position(|octet| octet.len() > 1 && octet.starts_with('0'))
+        && octets().all(is_decimal)
+        && let Some(index) = octets().position(has_leading_zero)
     {
-        return AddressError::LeadingZero {
-            input: input(),
-            octet: index + 1,
-        };
+        return format!(
+            "has a leading zero in octet {}, which some software reads as octal: write the octet in \
+             decimal without it",
+            index + 1
+        );
     }
-    AddressError::NotAnAddress { input: input() }
+    "is not an address: write four decimal octets (192.0.2.10) or an IPv6 address (2001:db8::10)"
+        .to_owned()
+}
+
+pub(super) fn is_decimal(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit())
+}
+
+pub(super) fn has_leading_zero(number: &str) -> bool {
+    number.len() > 1 && number.starts_with('0')
 }
 
 /// The address as a number in its family's space.

@@ -12,20 +12,16 @@
 //! ones, so a size always fits a `u128` and "the address after this one" never overflows.
 
 mod address;
-mod address_error;
 mod occupancy;
 mod range;
-mod range_error;
 mod set;
 mod special;
 mod spread;
 mod wire;
 
-pub use address::{Family, Ip};
-pub use address_error::AddressError;
+pub use address::{AddressError, Family, Ip};
 pub use occupancy::Occupancy;
-pub use range::{IpRange, ItemForm, ParsedItem};
-pub use range_error::{PrefixProblem, RangeError};
+pub use range::{IpRange, ItemForm, ParsedItem, RangeError};
 pub use set::RangeSet;
 pub use special::SpecialBlock;
 pub use spread::spread;

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::address::{Family, Ip, address_of, number_of, read_spelling};
-use super::range_error::{PrefixProblem, RangeError};
+use super::address::{address_of, has_leading_zero, is_decimal, number_of, read_spelling};
 use super::special::SpecialBlock;
+use super::{Family, Ip, shown};
 
 /// An inclusive range of addresses of one family, in numbers.
 ///
@@ -40,6 +40,24 @@ pub struct ParsedItem {
     pub form: ItemForm,
 }
 
+/// Why a text is not a range item. Every message begins with the item, so that it can be found in a list of thousands,
+/// and ends with what to write instead.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RangeError {
+    /// A CIDR whose address is not the first of its network. Never normalised silently: the reader would expect the
+    /// range to begin at the address that is written there.
+    #[error("{message}")]
+    HostBits {
+        /// The sentence for people.
+        message: String,
+        /// The network that holds the address.
+        network: IpNet,
+    },
+    /// Anything else.
+    #[error("{0}")]
+    Invalid(String),
+}
+
 impl IpRange {
     /// The range from number `first` to number `last`, both inclusive; `None` if that breaks an invariant of the type
     /// (reversed, outside the family's space, or touching a [`SpecialBlock`]).
@@ -63,21 +81,22 @@ impl IpRange {
     /// [`SpecialBlock`], even in its middle.
     pub fn parse(item: &str) -> Result<ParsedItem, RangeError> {
         if item.trim().is_empty() {
-            return Err(RangeError::Empty);
+            let advice = "write an address, first-last, or a CIDR, or delete the item";
+            let message = format!("the range item is empty: {advice}");
+            return Err(RangeError::Invalid(message));
         }
         if item.contains(',') {
-            let item = super::shown(item);
-            return Err(RangeError::CommaList { item });
+            return refuse(item, "has a comma: use list items, one range each");
         }
         let (range, form) = if item.contains("://") {
             // Left to the address reader: the slashes are not those of a CIDR.
-            (read_single(item, item)?, ItemForm::Single)
+            (read_ip(item, item)?.into(), ItemForm::Single)
         } else if let Some((address, prefix)) = item.split_once('/') {
             (read_cidr(item, address, prefix)?, ItemForm::Cidr)
         } else if let Some((first, last)) = item.split_once('-') {
             (read_dash(item, first, last)?, ItemForm::Dash)
         } else {
-            (read_single(item, item)?, ItemForm::Single)
+            (read_ip(item, item)?.into(), ItemForm::Single)
         };
         Ok(ParsedItem { range, form })
     }
@@ -184,25 +203,25 @@ impl ParsedItem {
     }
 }
 
-/// Reads `text`, a part of `item`, as one address.
-fn read_ip(item: &str, text: &str) -> Result<Ip, RangeError> {
-    Ip::parse(text).map_err(|error| RangeError::Address {
-        item: super::shown(item),
-        error,
-    })
+fn refuse<T>(item: &str, problem: impl fmt::Display) -> Result<T, RangeError> {
+    let message = format!("range item {:?} {problem}", shown(item));
+    Err(RangeError::Invalid(message))
 }
 
-fn read_single(item: &str, text: &str) -> Result<IpRange, RangeError> {
-    read_ip(item, text).map(IpRange::from)
+/// An error in one part of an item.
+fn within(item: &str, error: impl fmt::Display) -> RangeError {
+    RangeError::Invalid(format!("range item {:?}: {error}", shown(item)))
+}
+
+/// Reads `text`, a part of `item`, as one address.
+fn read_ip(item: &str, text: &str) -> Result<Ip, RangeError> {
+    Ip::parse(text).map_err(|error| within(item, error))
 }
 
 /// Checks a range whose ends are in order and inside the family's space.
 fn accept(item: &str, family: Family, first: u128, last: u128) -> Result<IpRange, RangeError> {
     match SpecialBlock::overlapping(family, first, last) {
-        Some(block) => Err(RangeError::Special {
-            item: super::shown(item),
-            block,
-        }),
+        Some(block) => refuse(item, format!("holds addresses that are {block}")),
         None => Ok(IpRange {
             family,
             first,
@@ -215,39 +234,32 @@ fn read_dash(item: &str, first: &str, last: &str) -> Result<IpRange, RangeError>
     // Only the blanks around the dash are ignored: those around the whole item are refused, as they are for a single
     // address and a CIDR.
     const BLANKS: [char; 2] = [' ', '\t'];
-    let shown = || super::shown(item);
     let first = first.trim_end_matches(BLANKS);
     let last = last.trim_start_matches(BLANKS);
     if first.is_empty() {
-        return Err(RangeError::MissingStart { item: shown() });
+        return refuse(item, "has no address before the dash: write first-last");
     }
     if last.is_empty() {
-        return Err(RangeError::MissingEnd { item: shown() });
+        return refuse(item, "has no address after the dash: write first-last");
     }
     let start = read_ip(item, first)?;
     if is_short_form(start.family(), last) {
-        let full = complete(start, last)
-            .filter(|end| start <= *end)
-            .map(|end| format!("{start}-{end}"));
-        return Err(RangeError::ShortForm {
-            item: shown(),
-            full,
-        });
+        let full = match complete(start, last) {
+            Some(end) if start <= end => format!("{start}-{end}"),
+            _ => "both addresses in full, the lower one first".to_owned(),
+        };
+        let problem = format!("uses the short form, which is not supported: write {full}");
+        return refuse(item, problem);
     }
     let end = read_ip(item, last)?;
     if start.family() != end.family() {
-        return Err(RangeError::MixedFamily {
-            item: shown(),
-            first: start.family(),
-            last: end.family(),
-        });
+        let families = format!("{} to {}", start.family(), end.family());
+        let problem = format!("has mixed families ({families}): write one item for each family");
+        return refuse(item, problem);
     }
     if start > end {
-        return Err(RangeError::Reversed {
-            item: shown(),
-            first: start,
-            last: end,
-        });
+        let problem = format!("start is after end: write {end}-{start}");
+        return Err(within(item, problem));
     }
     accept(item, start.family(), start.number(), end.number())
 }
@@ -255,12 +267,7 @@ fn read_dash(item: &str, first: &str, last: &str) -> Result<IpRange, RangeError>
 /// Whether the end of a dash range is only the tail of an address: one to three decimal octets, or one IPv6 group.
 fn is_short_form(family: Family, end: &str) -> bool {
     match family {
-        Family::V4 => {
-            end.split('.').count() < 4
-                && end
-                    .split('.')
-                    .all(|octet| !octet.is_empty() && octet.bytes().all(|b| b.is_ascii_digit()))
-        }
+        Family::V4 => end.split('.').count() < 4 && end.split('.').all(is_decimal),
         Family::V6 => end.len() <= 4 && end.bytes().all(|b| b.is_ascii_hexdigit()),
     }
 }
@@ -282,58 +289,51 @@ fn complete(start: Ip, tail: &str) -> Option<Ip> {
     Ip::from_number(start.family(), number)
 }
 
-fn read_cidr(item: &str, address: &str, prefix: &str) -> Result<IpRange, RangeError> {
-    let shown = || super::shown(item);
+fn read_cidr(item: &str, host: &str, prefix: &str) -> Result<IpRange, RangeError> {
     // A dash that begins the prefix is a minus sign.
-    if address.contains('-') || prefix.trim_start().find('-').is_some_and(|at| at > 0) {
-        return Err(RangeError::DashWithPrefix { item: shown() });
+    if host.contains('-') || prefix.trim_start().find('-').is_some_and(|at| at > 0) {
+        let problem = "has both a dash and a prefix length: write first-last or a CIDR";
+        return refuse(item, problem);
     }
-    let address = read_spelling(address).map_err(|error| RangeError::Address {
-        item: shown(),
-        error,
-    })?;
+    let address = read_spelling(host).map_err(|error| within(item, error))?;
     let family = Family::of(&address);
-    let max = family.bits();
-    let refuse = |problem| RangeError::Prefix {
-        item: shown(),
-        problem,
-        max,
-    };
-    let length = read_prefix(prefix).map_err(refuse)?;
-    let net = IpNet::new(address, length).map_err(|_| refuse(PrefixProblem::TooLong))?;
-    if length == 0 {
-        return Err(RangeError::WholeFamily {
-            item: shown(),
-            family,
-        });
+    let net = read_prefix(address, prefix).map_err(|problem| {
+        let advice = format!("write a number from 1 to {} after the slash", family.bits());
+        within(item, format!("the prefix length {problem}: {advice}"))
+    })?;
+    // It is a typing error far more often than a wish, and 2^128 addresses would not fit a count.
+    if net.prefix_len() == 0 {
+        let policy = "which is refused by policy: write the networks that you own";
+        return refuse(item, format!("is the whole {family} space, {policy}"));
     }
     // The network is judged before the host bits, so that no network is proposed which would be refused next.
     let network = net.trunc();
     let (first, last) = (network.network(), network.broadcast());
     let range = accept(item, family, number_of(&first), number_of(&last))?;
     if address != first {
-        return Err(RangeError::HostBits {
-            item: shown(),
-            network,
-        });
+        let message = format!(
+            "range item {item:?} has host bits set: did you mean {network}, or the single address {host}?"
+        );
+        return Err(RangeError::HostBits { message, network });
     }
     Ok(range)
 }
 
-/// Reads the text after the slash.
-fn read_prefix(text: &str) -> Result<u8, PrefixProblem> {
+/// Reads the text after the slash. An error completes "the prefix length ...".
+fn read_prefix(address: IpAddr, text: &str) -> Result<IpNet, &'static str> {
     if text.is_empty() {
-        Err(PrefixProblem::Missing)
+        Err("is missing")
     } else if text.contains(char::is_whitespace) {
-        Err(PrefixProblem::Whitespace)
+        Err("has white space")
     } else if text.starts_with('-') {
-        Err(PrefixProblem::Negative)
-    } else if !text.bytes().all(|b| b.is_ascii_digit()) {
-        Err(PrefixProblem::NotANumber)
-    } else if text.len() > 1 && text.starts_with('0') {
-        Err(PrefixProblem::LeadingZero)
+        Err("is negative")
+    } else if !is_decimal(text) {
+        Err("is not a decimal number")
+    } else if has_leading_zero(text) {
+        Err("has a leading zero")
     } else {
-        text.parse().map_err(|_| PrefixProblem::TooLong)
+        let length = text.parse().unwrap_or(u8::MAX);
+        IpNet::new(address, length).map_err(|_| "is too long")
     }
 }
 

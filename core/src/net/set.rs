@@ -1,8 +1,5 @@
 //! A set of addresses, held as ranges.
 
-use std::iter::Peekable;
-use std::slice::Iter;
-
 use super::address::{Family, Ip};
 use super::range::IpRange;
 
@@ -15,10 +12,7 @@ use super::range::IpRange;
 ///
 /// The *ordinal* of an address is the number of addresses of its family in the set that are below it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RangeSet {
-    v4: Vec<Span>,
-    v6: Vec<Span>,
-}
+pub struct RangeSet([Vec<Span>; 2]);
 
 /// One range of a set, with the ordinal of its first address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,10 +25,7 @@ pub(super) struct Span {
 impl RangeSet {
     /// The empty set.
     pub const fn new() -> Self {
-        Self {
-            v4: Vec::new(),
-            v6: Vec::new(),
-        }
+        Self([Vec::new(), Vec::new()])
     }
 
     /// The union of ranges in any order; overlaps count once. O(n log n).
@@ -45,10 +36,7 @@ impl RangeSet {
             let runs = ranges.iter().filter(|range| range.family() == family);
             merge(runs.map(|range| (range.first(), range.last())))
         };
-        Self {
-            v4: of(Family::V4),
-            v6: of(Family::V6),
-        }
+        Self(Family::ALL.map(of))
     }
 
     /// Adds all addresses of `range`. O(n).
@@ -99,11 +87,8 @@ impl RangeSet {
         let index = spans.partition_point(|span| span.before <= n);
         let span = spans.get(index.checked_sub(1)?)?;
         let offset = n - span.before;
-        if offset < span.size() {
-            Ip::from_number(family, span.first + offset)
-        } else {
-            None
-        }
+        let number = (offset < span.size()).then(|| span.first + offset)?;
+        Ip::from_number(family, number)
     }
 
     /// The ordinal of the address, the reverse of [`RangeSet::nth`]; `None` if it is not in the set.
@@ -122,37 +107,23 @@ impl RangeSet {
 
     /// The addresses that are in both sets.
     pub fn intersect(&self, other: &Self) -> Self {
-        let of = |family| merge(common(self.spans(family), other.spans(family)));
-        Self {
-            v4: of(Family::V4),
-            v6: of(Family::V6),
-        }
+        self.subtract(&self.subtract(other))
     }
 
     /// The addresses of this set that are not in the other.
     pub fn subtract(&self, other: &Self) -> Self {
         let of = |family| merge(difference(self.spans(family), other.spans(family)).into_iter());
-        Self {
-            v4: of(Family::V4),
-            v6: of(Family::V6),
-        }
+        Self(Family::ALL.map(of))
     }
 
     /// Whether any address is in both sets.
     pub fn overlaps(&self, other: &Self) -> bool {
-        Family::ALL.into_iter().any(|family| {
-            common(self.spans(family), other.spans(family))
-                .next()
-                .is_some()
-        })
+        self.subtract(other) != *self
     }
 
     /// The ranges of one family.
     pub(super) fn spans(&self, family: Family) -> &[Span] {
-        match family {
-            Family::V4 => &self.v4,
-            Family::V6 => &self.v6,
-        }
+        &self.0[family as usize]
     }
 }
 
@@ -187,31 +158,6 @@ fn merge(runs: impl Iterator<Item = (u128, u128)>) -> Vec<Span> {
         size = spans.last().map_or(0, |span| span.before + span.size());
     }
     spans
-}
-
-/// The runs that two sorted lists have in common, in order.
-fn common<'a>(a: &'a [Span], b: &'a [Span]) -> impl Iterator<Item = (u128, u128)> + 'a {
-    let (mut a, mut b) = (a.iter().peekable(), b.iter().peekable());
-    std::iter::from_fn(move || next_common(&mut a, &mut b))
-}
-
-fn next_common(
-    a: &mut Peekable<Iter<'_, Span>>,
-    b: &mut Peekable<Iter<'_, Span>>,
-) -> Option<(u128, u128)> {
-    loop {
-        let (left, right) = (*a.peek()?, *b.peek()?);
-        // The one that ends first meets nothing further on; on a tie the other is passed over in the next round.
-        if left.last <= right.last {
-            a.next();
-        } else {
-            b.next();
-        }
-        let (first, last) = (left.first.max(right.first), left.last.min(right.last));
-        if first <= last {
-            return Some((first, last));
-        }
-    }
 }
 
 /// The runs of `from` without those of `cuts`, in order.

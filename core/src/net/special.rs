@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use super::Family;
+use super::Family::{self, V4, V6};
+use SpecialBlock::{Broadcast, Loopback, Mapped, Multicast, ThisNetwork, Unspecified};
 
 /// A kind of address that can never be claimed: it names no single host on a network.
 ///
@@ -29,30 +30,15 @@ pub enum SpecialBlock {
 /// Every refused block: family, first and last number, kind. Small blocks come before larger neighbours, so that the
 /// most telling name is found first.
 const BLOCKS: [(Family, u128, u128, SpecialBlock); 9] = [
-    (Family::V4, 0, 0, SpecialBlock::Unspecified),
-    (Family::V4, 1, 0x00ff_ffff, SpecialBlock::ThisNetwork),
-    (Family::V4, 0x7f00_0000, 0x7fff_ffff, SpecialBlock::Loopback),
-    (
-        Family::V4,
-        0xffff_ffff,
-        0xffff_ffff,
-        SpecialBlock::Broadcast,
-    ),
-    (
-        Family::V4,
-        0xe000_0000,
-        0xefff_ffff,
-        SpecialBlock::Multicast,
-    ),
-    (Family::V6, 0, 0, SpecialBlock::Unspecified),
-    (Family::V6, 1, 1, SpecialBlock::Loopback),
-    (
-        Family::V6,
-        0xffff_0000_0000,
-        0xffff_ffff_ffff,
-        SpecialBlock::Mapped,
-    ),
-    (Family::V6, 0xff << 120, u128::MAX, SpecialBlock::Multicast),
+    (V4, 0, 0, Unspecified),
+    (V4, 1, 0x00ff_ffff, ThisNetwork),
+    (V4, 0x7f00_0000, 0x7fff_ffff, Loopback),
+    (V4, 0xffff_ffff, 0xffff_ffff, Broadcast),
+    (V4, 0xe000_0000, 0xefff_ffff, Multicast),
+    (V6, 0, 0, Unspecified),
+    (V6, 1, 1, Loopback),
+    (V6, 0xffff_0000_0000, 0xffff_ffff_ffff, Mapped),
+    (V6, 0xff << 120, u128::MAX, Multicast),
 ];
 
 impl SpecialBlock {
@@ -64,27 +50,24 @@ impl SpecialBlock {
             .find(|(of, from, to, _)| *of == family && first <= *to && *from <= last)
             .map(|(_, _, _, kind)| *kind)
     }
-
-    /// What is accepted instead, as the end of an error message.
-    pub(super) fn advice(self) -> &'static str {
-        match self {
-            Self::Mapped => "write the plain IPv4 form, without ::ffff:",
-            _ => "only addresses that one host or service can hold are accepted",
-        }
-    }
 }
 
-/// The kind with its extent, as used inside a sentence: `loopback (127.0.0.0/8, ::1)`.
+/// The end of an error message: the kind with its extent, and what is accepted instead.
 impl fmt::Display for SpecialBlock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Unspecified => "unspecified (0.0.0.0, ::)",
-            Self::ThisNetwork => "\"this network\" (0.0.0.0/8)",
-            Self::Loopback => "loopback (127.0.0.0/8, ::1)",
-            Self::Multicast => "multicast (224.0.0.0/4, ff00::/8)",
-            Self::Broadcast => "broadcast (255.255.255.255)",
-            Self::Mapped => "IPv4-mapped (::ffff:0:0/96)",
-        })
+        let kind = match self {
+            Unspecified => "unspecified (0.0.0.0, ::)",
+            ThisNetwork => "\"this network\" (0.0.0.0/8)",
+            Loopback => "loopback (127.0.0.0/8, ::1)",
+            Multicast => "multicast (224.0.0.0/4, ff00::/8)",
+            Broadcast => "broadcast (255.255.255.255)",
+            Mapped => "IPv4-mapped (::ffff:0:0/96)",
+        };
+        let advice = match self {
+            Mapped => "write the plain IPv4 form, without ::ffff:",
+            _ => "only addresses that one host or service can hold are accepted",
+        };
+        write!(f, "{kind}: {advice}")
     }
 }
 

@@ -6,7 +6,7 @@ use ipledger_core::allot::Families;
 use ipledger_core::api::{IPAddress, ProvisioningStatus, names};
 use ipledger_core::net::{Family, Ip, Occupancy, spread};
 
-use super::{NAME, Order, ParameterError, Parameters};
+use super::{NAME, Order, Parameters};
 use crate::kit::Want;
 
 /// What is to be done for one claim.
@@ -132,11 +132,11 @@ impl Unfit {
 pub(super) fn why_not(
     want: &Want,
     missing: Families,
-    parameters: Result<&Parameters, &ParameterError>,
+    parameters: Result<&Parameters, &String>,
 ) -> Cause {
     let parameters = match parameters {
         Ok(parameters) => parameters,
-        Err(error) => return Cause::InvalidParameters(error.to_string()),
+        Err(error) => return Cause::InvalidParameters(error.clone()),
     };
     if let Some(ip) = want.exact {
         let unfit = if missing != Families::from(ip.family()) {

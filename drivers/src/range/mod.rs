@@ -47,7 +47,7 @@ use crate::kit::Driver;
 pub use crate::kit::{REUSABLE_AT, REUSE_AFTER, Rest};
 pub use driver::RangeDriver;
 pub use idle::Idle;
-pub use parameters::{Order, ParameterError, Parameters};
+pub use parameters::{Order, Parameters};
 
 /// The driver's name: the `spec.provisioner` of its classes and the stamp on its claims.
 pub const NAME: &str = "range.drivers.local.sdn.cozystack.io";

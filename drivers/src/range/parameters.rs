@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ipledger_core::api::validate::nearest;
-use ipledger_core::net::{Family, IpRange, RangeError, RangeSet, shown};
+use ipledger_core::net::{Family, IpRange, RangeSet, shown};
 use serde_json::{Map, Value};
 
 use crate::association::{PARAMETER as PIN, Pin};
@@ -41,69 +41,29 @@ pub struct Parameters {
     pub reuse_after: Duration,
 }
 
-/// Why parameters cannot be used: key, list index, item, and what to write instead.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum ParameterError {
-    /// There are none, or they are no object.
-    #[error(
-        "the class has no parameters object: write at least `addresses`, a list such as [\"192.0.2.0/24\"]"
-    )]
-    NotAnObject,
-    /// A key that no driver reads; a wrong `exclude` would hand out what must not be handed out.
-    #[error("unknown parameter `{key}`: {} {}", advice(*nearest), known())]
-    UnknownKey {
-        /// The key.
-        key: String,
-        /// The known key that was probably meant.
-        nearest: Option<&'static str>,
-    },
-    /// `addresses` is missing or empty.
-    #[error(
-        "parameter `addresses` lists nothing: write the addresses to hand out, such as [\"192.0.2.0/24\"]"
-    )]
-    NoAddresses,
-    /// A value of the wrong type or outside the choice.
-    #[error("parameter `{key}` is {value}: write {expected}")]
-    Value {
-        /// The key, with the index in a list (from 0).
-        key: String,
-        /// The value as JSON, shortened.
-        value: String,
-        /// What is possible.
-        expected: &'static str,
-    },
-    /// An item of `addresses` or `exclude`.
-    #[error("parameter `{key}[{index}]`: {error}")]
-    Item {
-        /// The list.
-        key: &'static str,
-        /// The index in the list, from 0.
-        index: usize,
-        /// What is wrong with the item.
-        error: RangeError,
-    },
-    /// There is no such load balancer.
-    #[error("{0}")]
-    Pin(String),
-}
-
 impl Parameters {
     /// Reads the parameters of a class. The load balancer of the association (`pin`) is only checked.
     ///
     /// # Errors
-    /// [`ParameterError`] for the first thing that is wrong; nothing may be handed out then.
-    pub fn parse(parameters: Option<&Value>) -> Result<Parameters, ParameterError> {
+    /// The first thing that is wrong: key, list index, item, and what to write instead; nothing may be handed out then.
+    pub fn parse(parameters: Option<&Value>) -> Result<Parameters, String> {
         let Some(parameters @ Value::Object(map)) = parameters else {
-            return Err(ParameterError::NotAnObject);
+            let advice = "write at least `addresses`, a list such as [\"192.0.2.0/24\"]";
+            return Err(format!("the class has no parameters object: {advice}"));
         };
-        if let Some(key) = map.keys().find(|k| !is_known(k)) {
-            return Err(ParameterError::UnknownKey {
-                key: shown(key),
-                nearest: nearest(key, KEYS),
-            });
+        // A misspelled `exclude` would hand out what must not be handed out.
+        if let Some(key) = map
+            .keys()
+            .find(|k| *k != PIN && !KEYS.contains(&k.as_str()))
+        {
+            let advice = match nearest(key, KEYS) {
+                Some(nearest) => format!("did you mean `{nearest}`? Known are"),
+                None => "known are".to_owned(),
+            };
+            let (key, known) = (shown(key), KEYS.join(", "));
+            return Err(format!("unknown parameter `{key}`: {advice} {known}"));
         }
-        Pin::of_parameters(parameters).map_err(ParameterError::Pin)?;
+        Pin::of_parameters(parameters)?;
         let reserve = match map.get("reserveFirstLast") {
             None => false,
             Some(Value::Bool(flag)) => *flag,
@@ -112,7 +72,8 @@ impl Parameters {
         // An item always keeps a usable address, see `ParsedItem::usable`.
         let (listed, usable) = ranges(map, "addresses", reserve)?;
         if listed == RangeSet::new() {
-            return Err(ParameterError::NoAddresses);
+            let advice = "write the addresses to hand out, such as [\"192.0.2.0/24\"]";
+            return Err(format!("parameter `addresses` lists nothing: {advice}"));
         }
         let (exclude, _) = ranges(map, "exclude", false)?;
         let usable = usable.subtract(&exclude);
@@ -133,9 +94,9 @@ impl Parameters {
 /// All addresses of a list, and those that may be handed out.
 fn ranges(
     map: &Map<String, Value>,
-    key: &'static str,
+    key: &str,
     reserve: bool,
-) -> Result<(RangeSet, RangeSet), ParameterError> {
+) -> Result<(RangeSet, RangeSet), String> {
     let items = match map.get(key) {
         None => return Ok((RangeSet::new(), RangeSet::new())),
         Some(Value::Array(items)) => items,
@@ -145,18 +106,17 @@ fn ranges(
     for (index, item) in items.iter().enumerate() {
         let Value::String(text) = item else {
             let key = format!("{key}[{index}]");
-            return Err(wrong(key, item, "a string such as \"192.0.2.0/24\""));
+            return Err(wrong(&key, item, "a string such as \"192.0.2.0/24\""));
         };
-        let item =
-            IpRange::parse(text).map_err(|error| ParameterError::Item { key, index, error })?;
-        parsed.push(item);
+        let item = IpRange::parse(text);
+        parsed.push(item.map_err(|error| format!("parameter `{key}[{index}]`: {error}"))?);
     }
     let all = RangeSet::from_ranges(parsed.iter().map(|item| item.range));
     let usable = RangeSet::from_ranges(parsed.iter().filter_map(|item| item.usable(reserve)));
     Ok((all, usable))
 }
 
-fn order(map: &Map<String, Value>) -> Result<Order, ParameterError> {
+fn order(map: &Map<String, Value>) -> Result<Order, String> {
     match map.get("order") {
         None => Ok(Order::Lowest),
         Some(Value::String(word)) if word == "lowest" => Ok(Order::Lowest),
@@ -165,37 +125,18 @@ fn order(map: &Map<String, Value>) -> Result<Order, ParameterError> {
     }
 }
 
-fn reuse_after(map: &Map<String, Value>) -> Result<Duration, ParameterError> {
-    const EXPECTED: &str = "a duration with its unit, such as \"30m\" or \"1h\"";
-    match map.get("reuseAfter") {
-        None => Ok(Duration::ZERO),
-        Some(Value::String(text)) => humantime::parse_duration(text)
-            .map_err(|_| wrong("reuseAfter", &Value::String(text.clone()), EXPECTED)),
-        Some(other) => Err(wrong("reuseAfter", other, EXPECTED)),
-    }
+fn reuse_after(map: &Map<String, Value>) -> Result<Duration, String> {
+    let Some(value) = map.get("reuseAfter") else {
+        return Ok(Duration::ZERO);
+    };
+    let expected = "a duration with its unit, such as \"30m\" or \"1h\"";
+    let duration = humantime::parse_duration(value.as_str().unwrap_or_default());
+    duration.map_err(|_| wrong("reuseAfter", value, expected))
 }
 
-fn is_known(key: &str) -> bool {
-    KEYS.contains(&key) || key == PIN
-}
-
-fn known() -> String {
-    KEYS.join(", ")
-}
-
-fn advice(nearest: Option<&str>) -> String {
-    match nearest {
-        Some(nearest) => format!("did you mean `{nearest}`? Known are"),
-        None => "known are".to_owned(),
-    }
-}
-
-fn wrong(key: impl Into<String>, value: &Value, expected: &'static str) -> ParameterError {
-    ParameterError::Value {
-        key: key.into(),
-        value: shown(&value.to_string()),
-        expected,
-    }
+fn wrong(key: &str, value: &Value, expected: &str) -> String {
+    let value = shown(&value.to_string());
+    format!("parameter `{key}` is {value}: write {expected}")
 }
 
 #[cfg(test)]
@@ -365,7 +306,7 @@ mod tests {
             let message = message(value);
             assert!(message.contains(phrase), "{phrase}: {message}");
         }
-        assert_eq!(Parameters::parse(None), Err(ParameterError::NotAnObject));
+        assert_eq!(Parameters::parse(None), Err(String::NotAnObject));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use ipledger_core::net::{Family, Ip, RangeSet};
 use super::class_status::ClassReport;
 use super::holdings::{Holdings, Moves};
 use super::shared_ranges::SharedRanges;
-use super::{NAME, ParameterError, Parameters, decide};
+use super::{NAME, Parameters, decide};
 
 /// The classes of this driver and all address objects, of whatever class.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub(super) struct Stock {
 #[derive(Debug)]
 pub(super) struct Class {
     pub(super) object: Arc<IPAddressClass>,
-    pub(super) parameters: Result<Parameters, ParameterError>,
+    pub(super) parameters: Result<Parameters, String>,
     /// Names of its address objects that lie outside its ranges.
     outside: BTreeSet<String>,
 }
@@ -147,7 +147,7 @@ impl Stock {
             ..ClassReport::default()
         };
         match &class.parameters {
-            Err(error) => report.problem = Some(error.to_string()),
+            Err(error) => report.problem = Some(error.clone()),
             Ok(parameters) => {
                 let outside = class.outside.iter();
                 let outside = outside

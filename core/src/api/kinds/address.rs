@@ -10,7 +10,7 @@ use crate::api::{
     ResourceSpec, Timestamp, Verdict, find_condition, names, remove_condition, set_condition,
     validate,
 };
-use crate::net::{AddressError, Ip};
+use crate::net::Ip;
 use crate::store::FieldError;
 use crate::store::rules::{check_name, check_namespace};
 
@@ -296,10 +296,7 @@ impl IPAddress {
 /// On creation, an address object has the name that its IP gives: so one IP has one object (rule
 /// one-ip-one-name).
 fn name(object: &Object) -> Option<(String, String)> {
-    let ip = match Ip::parse_canonical(object.text_at("spec.address")) {
-        Ok(ip) | Err(AddressError::NotCanonical { canonical: ip, .. }) => ip,
-        Err(_) => return None,
-    };
+    let ip = Ip::parse(object.text_at("spec.address")).ok()?;
     let reason = format!(
         "the name of an address object comes from its address, so that {ip} has one object only"
     );
