@@ -9,7 +9,7 @@ use std::process::Stdio;
 use ipledger_tests::program::{Server, api, claim, free_port, serve, wait_for};
 use serde_json::{Value, json};
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{ConnectOptions, Connection, Row};
+use sqlx::{ConnectOptions, Connection};
 use tempfile::tempdir;
 
 use crate::load::create_classes;
@@ -53,23 +53,17 @@ fn make_ledger(db: &Path) {
 async fn victims_page(db: &Path) -> usize {
     let options = SqliteConnectOptions::new().filename(db).read_only(true);
     let mut connection = options.connect().await.unwrap();
-    let sql = "SELECT rootpage FROM sqlite_schema WHERE name = 'objects'";
-    let root: u32 = sqlx::query(sql)
-        .fetch_one(&mut connection)
-        .await
-        .unwrap()
-        .get(0);
+    let sql = "SELECT rootpage, (SELECT id FROM objects WHERE kind = 'IPAddressClaim' AND name = ?)
+               FROM sqlite_schema WHERE name = 'objects'";
+    let query = sqlx::query_as(sql).bind(VICTIM);
+    let (root, id): (u32, u32) = query.fetch_one(&mut connection).await.unwrap();
     connection.close().await.unwrap();
-    let bytes = std::fs::read(db).unwrap();
-    let mut found = leaves(&bytes, root as usize).into_iter().filter(|at| {
-        let text = String::from_utf8_lossy(&bytes[*at..at + PAGE]);
-        text.contains(&format!("\"name\":\"{VICTIM}\""))
-    });
-    found.next().expect("the victim is in the file")
+    leaf_of(&std::fs::read(db).unwrap(), root as usize, id as usize)
 }
 
-/// The leaves of a table (https://www.sqlite.org/fileformat.html, section 1.6).
-fn leaves(bytes: &[u8], page: usize) -> Vec<usize> {
+/// Where the leaf of a table begins that holds a row (https://www.sqlite.org/fileformat.html, section 1.6). A search for
+/// the text of the row would not do: the free space of other pages has remnants of rows that have moved.
+fn leaf_of(bytes: &[u8], page: usize, id: usize) -> usize {
     let at = (page - 1) * PAGE;
     let number = |at: usize, length: usize| {
         let digits = &bytes[at..at + length];
@@ -78,11 +72,13 @@ fn leaves(bytes: &[u8], page: usize) -> Vec<usize> {
             .fold(0, |n, digit| n << 8 | usize::from(*digit))
     };
     match bytes[at] {
-        13 => vec![at],
+        13 => at,
         5 => {
-            let cells = (0..number(at + 3, 2)).map(|n| number(at + number(at + 12 + 2 * n, 2), 4));
-            let children = cells.chain([number(at + 8, 4)]);
-            children.flat_map(|child| leaves(bytes, child)).collect()
+            // A cell has a page and the highest id on that. An id below 128 takes one byte.
+            assert!(id < 128);
+            let mut cells = (0..number(at + 3, 2)).map(|n| at + number(at + 12 + 2 * n, 2));
+            let cell = cells.find(|cell| id <= number(cell + 4, 1));
+            leaf_of(bytes, number(cell.unwrap_or(at + 8), 4), id)
         }
         other => panic!("page {page} is of type {other}"),
     }
@@ -95,27 +91,17 @@ fn overwrite(file: &File, at: usize, bytes: &[u8]) {
 #[tokio::test]
 async fn a_page_damaged_at_run_time_is_reported_and_hurts_only_what_stands_on_it() {
     let folder = tempdir().unwrap();
-    let mut attempt = 0;
-    // Where rows lie differs from run to run. The damage misses the victim if the page only has its name, or if the server
-    // has written a sound copy of the page into its log.
-    let (db, at, file, sound, server) = loop {
-        attempt += 1;
-        let db = folder.path().join(format!("{attempt}-ledger.db"));
-        make_ledger(&db);
-        let at = victims_page(&db).await;
-        let file = OpenOptions::new().read(true).write(true).open(&db).unwrap();
-        let mut sound = vec![0; PAGE];
-        file.read_exact_at(&mut sound, at as u64).unwrap();
+    let db = folder.path().join("ledger.db");
+    make_ledger(&db);
+    let at = victims_page(&db).await;
+    let file = OpenOptions::new().read(true).write(true).open(&db).unwrap();
+    let mut sound = vec![0; PAGE];
+    file.read_exact_at(&mut sound, at as u64).unwrap();
 
-        let server = Server::start(&db, &[]);
-        overwrite(&file, at, &[0xA5; PAGE]);
-        // What the server remembers of the file is valid up to the next write.
-        assert_eq!(create(&server, "later-0").0, 201);
-        if attempt == 3 || ask(&server, &claim_path(VICTIM)).0 != 200 {
-            break (db, at, file, sound, server);
-        }
-        server.kill();
-    };
+    let server = Server::start(&db, &[]);
+    overwrite(&file, at, &[0xA5; PAGE]);
+    // What the server remembers of the file is valid up to the next write.
+    assert_eq!(create(&server, "later-0").0, 201);
     for path in [claim_path(VICTIM), CLAIMS_PATH.to_owned()] {
         let (code, answer) = ask(&server, &path);
         let message = answer["message"].as_str().unwrap_or_default();

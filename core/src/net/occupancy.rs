@@ -1,6 +1,7 @@
 //! Which addresses are in use, and which is the first free one.
 
-use std::collections::{BTreeMap, btree_map};
+use std::collections::BTreeMap;
+use std::collections::btree_map;
 use std::ops::Bound;
 
 use super::address::{Family, Ip};
@@ -14,7 +15,11 @@ use super::set::{RangeSet, Span};
 /// Used addresses outside a set that is asked about (holders left behind by a narrowed range, addresses of another
 /// class) are no error and do not count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Occupancy([Runs; 2]);
+pub struct Occupancy {
+    v4: Runs,
+    v6: Runs,
+    len: usize,
+}
 
 /// First to last number of each run; runs neither overlap nor touch.
 type Runs = BTreeMap<u128, u128>;
@@ -22,7 +27,11 @@ type Runs = BTreeMap<u128, u128>;
 impl Occupancy {
     /// Nothing in use.
     pub const fn new() -> Self {
-        Self([Runs::new(), Runs::new()])
+        Self {
+            v4: Runs::new(),
+            v6: Runs::new(),
+            len: 0,
+        }
     }
 
     /// These addresses in use.
@@ -37,7 +46,7 @@ impl Occupancy {
     /// Marks the address as used; `false` if it was already.
     pub fn insert(&mut self, ip: Ip) -> bool {
         let number = ip.number();
-        let runs = &mut self.0[ip.family() as usize];
+        let runs = self.runs_mut(ip.family());
         let below = run_from(runs, number);
         if below.is_some_and(|(_, end)| number <= end) {
             return false;
@@ -49,13 +58,14 @@ impl Occupancy {
         };
         let end = runs.remove(&(number + 1)).unwrap_or(number);
         runs.insert(start, end);
+        self.len += 1;
         true
     }
 
     /// Marks the address as free; `false` if it was already.
     pub fn remove(&mut self, ip: Ip) -> bool {
         let number = ip.number();
-        let runs = &mut self.0[ip.family() as usize];
+        let runs = self.runs_mut(ip.family());
         let Some((start, end)) = run_from(runs, number).filter(|(_, end)| number <= *end) else {
             return false;
         };
@@ -67,6 +77,7 @@ impl Occupancy {
         if number < end {
             runs.insert(number + 1, end);
         }
+        self.len -= 1;
         true
     }
 
@@ -76,9 +87,14 @@ impl Occupancy {
         run_from(self.runs(ip.family()), number).is_some_and(|(_, end)| number <= end)
     }
 
+    /// How many addresses are used, both families together.
+    pub const fn len(&self) -> usize {
+        self.len
+    }
+
     /// Whether no address is used.
-    pub fn is_empty(&self) -> bool {
-        self.0.iter().all(Runs::is_empty)
+    pub const fn is_empty(&self) -> bool {
+        self.len == 0
     }
 
     /// How many addresses of `family` in `set` are used. O(log runs) for each range of the set, plus the runs inside.
@@ -121,9 +137,10 @@ impl Occupancy {
             .or_else(|| self.first_free(set, family))
     }
 
-    fn first_free_at(&self, set: &RangeSet, family: Family, mut from: u128) -> Option<Ip> {
+    fn first_free_at(&self, set: &RangeSet, family: Family, from: u128) -> Option<Ip> {
         let spans = set.spans(family);
         let skipped = spans.partition_point(|span| span.last < from);
+        let mut from = from;
         let mut walk = Walk::new(self.runs(family));
         for span in spans.iter().skip(skipped) {
             let candidate = span.first.max(from);
@@ -141,7 +158,17 @@ impl Occupancy {
     }
 
     fn runs(&self, family: Family) -> &Runs {
-        &self.0[family as usize]
+        match family {
+            Family::V4 => &self.v4,
+            Family::V6 => &self.v6,
+        }
+    }
+
+    fn runs_mut(&mut self, family: Family) -> &mut Runs {
+        match family {
+            Family::V4 => &mut self.v4,
+            Family::V6 => &mut self.v6,
+        }
     }
 }
 
@@ -223,10 +250,12 @@ mod tests {
     fn inserting_and_removing_twice_says_so_and_changes_nothing() {
         let mut used = used(&["10.0.0.1", "10.0.0.3", "10.0.0.2"]);
         assert!(!used.insert(ip("10.0.0.2")));
+        assert_eq!(used.len(), 3);
         assert!(used.remove(ip("10.0.0.2")));
         assert!(!used.remove(ip("10.0.0.2")));
         assert!(!used.contains(ip("10.0.0.2")));
         assert!(used.contains(ip("10.0.0.1")) && used.contains(ip("10.0.0.3")));
+        assert_eq!(used.len(), 2);
         assert!(!used.is_empty());
     }
 
