@@ -1,10 +1,11 @@
 //! Who waits for addresses of one class, and whose turn it is.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::{Age, Families, PATIENCE};
 use crate::api::Key;
 use crate::net::Family;
+use crate::runtime::Index;
 
 /// What a claim in the line still misses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,11 +71,11 @@ pub(super) struct Line {
     /// was served or that comes anew stands at the end.
     namespaces: BTreeMap<String, (u64, usize)>,
     /// The claims of a namespace, oldest first.
-    waiting: BTreeMap<(String, Missing), BTreeSet<(Age, Key)>>,
+    waiting: Index<(String, Missing), (Age, Key)>,
     /// The oldest claim of each namespace, in the order of the turns.
-    heads: BTreeMap<Missing, BTreeSet<(u64, Age, Key)>>,
+    heads: Index<Missing, (u64, Age, Key)>,
     /// Claims that take one address of two, oldest first.
-    halves: BTreeMap<(Half, Family), BTreeSet<(Age, Key)>>,
+    halves: Index<(Half, Family), (Age, Key)>,
 }
 
 impl Line {
@@ -85,10 +86,10 @@ impl Line {
             let entry = line.namespaces.entry(namespace.clone());
             entry.or_insert((turn, 0)).1 += 1;
             let key = (namespace.clone(), place.missing);
-            line.waiting.entry(key).or_default().insert(place.entry());
+            line.waiting.insert(key, place.entry());
         });
         for half in place.halves() {
-            self.halves.entry(half).or_default().insert(place.entry());
+            self.halves.insert(half, place.entry());
         }
     }
 
@@ -97,7 +98,7 @@ impl Line {
         let namespace = &place.claim.namespace;
         self.change(namespace, |line| {
             let key = (namespace.clone(), place.missing);
-            remove(&mut line.waiting, &key, &place.entry());
+            line.waiting.remove(&key, &place.entry());
             if let Some((_, count)) = line.namespaces.get_mut(namespace) {
                 *count -= 1;
                 if *count == 0 {
@@ -106,7 +107,7 @@ impl Line {
             }
         });
         for half in place.halves() {
-            remove(&mut self.halves, &half, &place.entry());
+            self.halves.remove(&half, &place.entry());
         }
     }
 
@@ -126,9 +127,11 @@ impl Line {
 
     /// The claim whose turn it is among those that can be helped.
     pub(super) fn next(&self, can_help: impl Fn(Missing) -> bool) -> Option<&Key> {
-        let heads = self.heads.iter().filter(|(missing, _)| can_help(**missing));
-        let first = heads.filter_map(|(_, heads)| heads.first()).min();
-        first.map(|(_, _, claim)| claim)
+        let heads = Missing::ALL.iter().filter_map(|missing| {
+            let head = self.heads.get(missing).next();
+            head.filter(|_| can_help(*missing))
+        });
+        heads.min().map(|(_, _, claim)| claim)
     }
 
     /// Whether a claim for both families, of this age, goes before all that ask for nothing but one address of
@@ -140,18 +143,18 @@ impl Line {
 
     /// The age of the oldest claim that has nothing yet, and misses just these.
     pub(super) fn oldest(&self, families: Families) -> Option<&Age> {
-        let heads = self.heads.get(&Missing::new(families, false))?;
-        heads.iter().map(|(_, age, _)| age).min()
+        let heads = self.heads.get(&Missing::new(families, false));
+        heads.map(|(_, age, _)| age).min()
     }
 
     /// The oldest claim that lacks an address of this family and would take it alone.
     pub(super) fn lacking(&self, family: Family) -> Option<&(Age, Key)> {
-        self.halves.get(&(Half::Lacked, family))?.first()
+        self.halves.get(&(Half::Lacked, family)).next()
     }
 
     /// The youngest claim that has an address of this family and waits for the other one.
     pub(super) fn lent(&self, family: Family) -> Option<&(Age, Key)> {
-        self.halves.get(&(Half::Lent, family))?.last()
+        self.halves.get(&(Half::Lent, family)).next_back()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -162,31 +165,20 @@ impl Line {
     fn change(&mut self, namespace: &str, change: impl FnOnce(&mut Line)) {
         for missing in Missing::ALL {
             if let Some(head) = self.head(namespace, missing) {
-                remove(&mut self.heads, &missing, &head);
+                self.heads.remove(&missing, &head);
             }
         }
         change(self);
         for missing in Missing::ALL {
             if let Some(head) = self.head(namespace, missing) {
-                self.heads.entry(missing).or_default().insert(head);
+                self.heads.insert(missing, head);
             }
         }
     }
 
     fn head(&self, namespace: &str, missing: Missing) -> Option<(u64, Age, Key)> {
         let (turn, _) = self.namespaces.get(namespace)?;
-        let claims = self.waiting.get(&(namespace.to_owned(), missing))?;
-        let (age, claim) = claims.first()?;
+        let (age, claim) = self.waiting.get(&(namespace.to_owned(), missing)).next()?;
         Some((*turn, age.clone(), claim.clone()))
-    }
-}
-
-/// Removes a value, and the set with its last one.
-pub(super) fn remove<K: Ord, V: Ord>(index: &mut BTreeMap<K, BTreeSet<V>>, key: &K, value: &V) {
-    if let Some(values) = index.get_mut(key) {
-        values.remove(value);
-        if values.is_empty() {
-            index.remove(key);
-        }
     }
 }

@@ -25,12 +25,19 @@ use std::time::Duration;
 
 pub use families::Families;
 
-use crate::api::{Key, Timestamp};
+use crate::api::{IPAddressClaim, Key, Timestamp};
 use crate::net::{Family, Ip};
+use crate::runtime::Index;
 use line::{Line, Missing, Place};
 
 /// When a claim was created, and its uid, which decides within a second.
 pub type Age = (Timestamp, String);
+
+/// The age of a claim.
+pub fn age(claim: &IPAddressClaim) -> Age {
+    let created = claim.metadata.creation_timestamp.unwrap_or_default();
+    (created, claim.uid().to_owned())
+}
 
 /// How much later than a claim for both families another one may come and still be served with half of it.
 /// Ages are in the ledger, so that all processes decide alike.
@@ -86,7 +93,7 @@ pub struct Allotment {
     claims: BTreeMap<Key, Claim>,
     lines: BTreeMap<String, Line>,
     /// Claims that ask for one certain address, oldest first.
-    exact: BTreeMap<Ip, BTreeSet<(Age, Key)>>,
+    exact: Index<Ip, (Age, Key)>,
     /// The claim that each address is kept for.
     kept: BTreeMap<Ip, Key>,
     /// The claim that the ledger shows as the holder of half of what it asks for.
@@ -214,7 +221,7 @@ impl Allotment {
         ask.exact.is_some_and(|ip| match self.kept.get(&ip) {
             Some(keeper) => keeper != key,
             None => {
-                let first = self.exact.get(&ip).and_then(BTreeSet::first);
+                let first = self.exact.get(&ip).next();
                 first.is_some_and(|(age, _)| *age < ask.age)
             }
         })
@@ -342,10 +349,10 @@ impl Allotment {
             let class = self.claims.get(claim).map(|claim| &claim.ask.class);
             lender.is_some() || class.is_some_and(|class| supply.offers(class, ip))
         };
-        let mut asking = self.exact.get(&ip).into_iter().flatten();
-        let Some((_, claim)) = asking.find(|(_, claim)| fits(claim)).cloned() else {
+        let served = self.exact.get(&ip).find(|(_, claim)| fits(claim));
+        let Some((_, claim)) = served.cloned() else {
             // Another one may be the first now, which alone is told what is in its way.
-            let first = self.exact.get(&ip).into_iter().flatten().take(2);
+            let first = self.exact.get(&ip).take(2);
             self.changed.extend(first.map(|(_, claim)| claim.clone()));
             return;
         };
@@ -509,10 +516,7 @@ impl Allotment {
     fn insert(&mut self, key: &Key, claim: Claim) {
         if let Some(missing) = claim.missing().filter(|_| !claim.stands_aside) {
             match claim.ask.exact {
-                Some(ip) => {
-                    let entry = (claim.ask.age.clone(), key.clone());
-                    self.exact.entry(ip).or_default().insert(entry);
-                }
+                Some(ip) => self.exact.insert(ip, (claim.ask.age.clone(), key.clone())),
                 None => {
                     let line = self.lines.entry(claim.ask.class.clone()).or_default();
                     line.enter(&place(key, &claim, missing), claim.turn);
@@ -536,8 +540,8 @@ impl Allotment {
         if let Some(missing) = claim.missing().filter(|_| !claim.stands_aside) {
             match claim.ask.exact {
                 Some(ip) => {
-                    let entry = (claim.ask.age.clone(), key.clone());
-                    line::remove(&mut self.exact, &ip, &entry);
+                    self.exact
+                        .remove(&ip, &(claim.ask.age.clone(), key.clone()));
                     self.ips.insert(ip);
                 }
                 None => {

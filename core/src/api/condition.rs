@@ -92,15 +92,18 @@ pub fn find_condition<'a>(conditions: &'a [Condition], type_: &str) -> Option<&'
     conditions.iter().find(|c| c.type_ == type_)
 }
 
-/// Writes a condition. The transition time moves only when `status` flips, so that repeating a
+/// Writes a condition, or removes it if there is no verdict. The transition time moves only when `status` flips, so that repeating a
 /// verdict changes nothing.
 pub fn set_condition(
     conditions: &mut Vec<Condition>,
     type_: &str,
-    verdict: Verdict,
+    verdict: impl Into<Option<Verdict>>,
     generation: u64,
     now: Timestamp,
 ) {
+    let Some(verdict) = verdict.into() else {
+        return remove_condition(conditions, type_);
+    };
     let observed = (generation > 0).then_some(generation);
     match conditions.iter_mut().find(|c| c.type_ == type_) {
         Some(c) => {

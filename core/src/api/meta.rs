@@ -48,7 +48,7 @@ pub struct ObjectMeta {
     pub extra: Extra,
 }
 
-fn is_zero(n: &u64) -> bool {
+pub(super) fn is_zero(n: &u64) -> bool {
     *n == 0
 }
 
@@ -80,12 +80,15 @@ impl ObjectMeta {
         self.annotations.get(name).map(String::as_str)
     }
 
+    /// Sets an annotation.
+    pub fn annotate(&mut self, name: &str, value: impl Into<String>) {
+        self.annotations.insert(name.to_owned(), value.into());
+    }
+
     /// What identifies the object, and these of its labels and annotations.
     pub(super) fn only(&self, names: &[&str]) -> ObjectMeta {
         let only = |all: &BTreeMap<String, String>| {
-            let named = all
-                .iter()
-                .filter(|(name, _)| names.contains(&name.as_str()));
+            let named = names.iter().filter_map(|name| all.get_key_value(*name));
             named.map(|(k, v)| (k.clone(), v.clone())).collect()
         };
         ObjectMeta {

@@ -9,13 +9,12 @@ use crate::store::Revision;
 #[derive(Clone)]
 pub struct Typed(Arc<dyn OfAKind>);
 
-trait OfAKind: fmt::Debug + Send + Sync {
+trait OfAKind: Any + fmt::Debug + Send + Sync {
     fn meta(&self) -> &ObjectMeta;
     fn kind(&self) -> Kind;
     fn to_object(&self) -> Result<Object, DecodeError>;
     fn at(&self, revision: Revision) -> Typed;
     fn equals(&self, other: &Typed) -> bool;
-    fn into_any(self: Arc<Self>) -> Arc<dyn Any + Send + Sync>;
 }
 
 impl<S: ResourceSpec> OfAKind for Resource<S> {
@@ -39,10 +38,6 @@ impl<S: ResourceSpec> OfAKind for Resource<S> {
 
     fn equals(&self, other: &Typed) -> bool {
         other.get().is_some_and(|other| *other == *self)
-    }
-
-    fn into_any(self: Arc<Self>) -> Arc<dyn Any + Send + Sync> {
-        self
     }
 }
 
@@ -78,7 +73,7 @@ impl Typed {
 
     /// The object as one of this kind; `None` if it is of another one.
     pub fn get<S: ResourceSpec>(&self) -> Option<Arc<Resource<S>>> {
-        Arc::clone(&self.0).into_any().downcast().ok()
+        Arc::downcast(self.0.clone()).ok()
     }
 }
 

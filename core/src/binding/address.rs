@@ -1,6 +1,5 @@
 //! The plan for an address.
 
-use super::counts::reported;
 use super::held::{
     is_bound_by_core, is_given_up, is_leaving, is_parked, is_valid, mark_bound, says_bound_to,
 };
@@ -48,13 +47,10 @@ enum Holder<'a> {
 
 fn holder<'a>(view: &'a AddressView, claim_ref: &ClaimRef) -> Holder<'a> {
     match view.claim.object.as_deref() {
-        Some(claim) if claim.metadata.uid == claim_ref.uid => {
-            if is_leaving(claim) {
-                Holder::Leaving
-            } else {
-                Holder::Live(claim)
-            }
-        }
+        Some(claim) if claim.metadata.uid == claim_ref.uid => match is_leaving(claim) {
+            true => Holder::Leaving,
+            false => Holder::Live(claim),
+        },
         _ if view.claim.proven => Holder::Gone,
         _ => Holder::Unproven,
     }
@@ -111,39 +107,34 @@ pub(super) fn let_go(address: &IPAddress, now: Timestamp) -> Vec<Write> {
 }
 
 fn settle(view: &AddressView, address: &IPAddress) -> Result<Plan, Vec<Need>> {
-    let valid = is_valid(address);
     let Some(claim_ref) = &address.spec.claim_ref else {
         if !address.spec.in_use_by.is_empty() {
-            return Ok(in_use(view, address, valid));
+            return Ok(in_use(view, address));
         }
         // Step 5, also the way back from Released: an admin cleared the claimRef.
         let phase = AddressPhase::Available;
-        return Ok(status(view, address, valid, phase, |address| {
+        return Ok(status(view, address, phase, |address| {
             address.unsay(condition::BOUND);
             address.unsay(condition::RECLAIMED);
         }));
     };
     if claim_ref.uid.is_empty() {
-        return pre_bound(view, address, claim_ref, valid);
+        return pre_bound(view, address, claim_ref);
     }
     match holder(view, claim_ref) {
-        Holder::Live(claim) => bound(view, address, claim, valid),
+        Holder::Live(claim) => bound(view, address, claim),
         // The claim's own plan reclaims it (address step 6).
         Holder::Leaving => {
-            let phase = phase_or_bound(address);
-            Ok(status(view, address, valid, phase, |_| {}))
+            let phase = address.phase().unwrap_or(AddressPhase::Bound);
+            Ok(status(view, address, phase, |_| {}))
         }
-        Holder::Unproven if is_reclaimed(address, valid) && confirmation(address).is_none() => {
+        Holder::Unproven if is_reclaimed(address) && confirmation(address).is_none() => {
             Ok(Plan::default())
         }
-        Holder::Gone if is_reclaimed(address, valid) => Ok(Plan::of(confirmation(address))),
+        Holder::Gone if is_reclaimed(address) => Ok(Plan::of(confirmation(address))),
         Holder::Unproven => Err(vec![Need::Read(claim_ref.key())]),
         Holder::Gone => Ok(reclaim(view, address)),
     }
-}
-
-fn phase_or_bound(address: &IPAddress) -> AddressPhase {
-    address.phase().unwrap_or(AddressPhase::Bound)
 }
 
 /// Held by a live claim: phase `Bound`, and the condition once the claim reports it (rule one-address-a-family), or
@@ -152,22 +143,15 @@ fn bound(
     view: &AddressView,
     address: &IPAddress,
     claim: &IPAddressClaim,
-    valid: bool,
 ) -> Result<Plan, Vec<Need>> {
     if is_given_up(address) && !view.claim.proven {
         return Err(vec![Need::Read(claim.key())]);
     }
     if is_parked(address, &claim.metadata.uid) {
-        return Ok(unbound(
-            view,
-            address,
-            valid,
-            AddressPhase::Bound,
-            parked(claim),
-        ));
+        return Ok(unbound(view, address, AddressPhase::Bound, parked(claim)));
     }
-    let is_reported = reported(claim).any(|e| e.name == address.metadata.name);
-    if valid && is_reported && !says_bound_to(address, &claim.metadata.uid) {
+    let is_reported = claim.reported().any(|e| e.name == address.metadata.name);
+    if is_valid(address) && is_reported && !says_bound_to(address, &claim.metadata.uid) {
         let mut marked = address.clone();
         let for_good = claim.phase() != Some(ClaimPhase::Pending);
         mark_bound(&mut marked, claim, for_good, view.now);
@@ -179,24 +163,24 @@ fn bound(
             confirm(address);
         }
     };
-    Ok(status(view, address, valid, AddressPhase::Bound, held))
+    Ok(status(view, address, AddressPhase::Bound, held))
 }
 
 fn parked(claim: &IPAddressClaim) -> Verdict {
     let message = format!(
-        "kept aside for claim {}/{}, which has another or does not ask for it; it goes with the \
+        "kept aside for claim {}, which has another or does not ask for it; it goes with the \
          claim, or serves once an admin lets it",
-        claim.metadata.namespace, claim.metadata.name
+        claim.reference()
     );
     Verdict::no(reason::PARKED, message)
 }
 
-/// Says that `Bound` and `Reclaimed` hold for this generation, too: clients that wait ignore a condition of an older one.
+/// Says that the conditions of the core hold for this generation, too: clients that wait ignore a condition of an older one.
 /// Their text stays, because it records how the address was bound.
 fn confirm(address: &mut IPAddress) {
+    let own = [condition::BOUND, condition::RECLAIMED, condition::VALID];
     let conditions = address.status.iter_mut().flat_map(|s| &mut s.conditions);
-    for said in conditions.filter(|c| [condition::BOUND, condition::RECLAIMED].contains(&&*c.type_))
-    {
+    for said in conditions.filter(|said| own.contains(&&*said.type_)) {
         if let Some(observed) = &mut said.observed_generation {
             *observed = address.metadata.generation.max(*observed);
         }
@@ -211,13 +195,13 @@ fn confirmation(address: &IPAddress) -> Option<Write> {
 }
 
 /// Used by something outside the ledger: offered to nobody until an admin clears the mark.
-fn in_use(view: &AddressView, address: &IPAddress, valid: bool) -> Plan {
+fn in_use(view: &AddressView, address: &IPAddress) -> Plan {
     let message = format!(
         "in use by {}; clear spec.inUseBy to offer it",
         address.spec.in_use_by
     );
     let verdict = Verdict::no(reason::IN_USE, message);
-    unbound(view, address, valid, AddressPhase::Pending, verdict)
+    unbound(view, address, AddressPhase::Pending, verdict)
 }
 
 /// Named for a claim without its uid: reserved until that claim completes it (rule kept-for-a-name).
@@ -225,7 +209,6 @@ fn pre_bound(
     view: &AddressView,
     address: &IPAddress,
     claim_ref: &ClaimRef,
-    valid: bool,
 ) -> Result<Plan, Vec<Need>> {
     let waits_for_ever = view.claim.object.is_some()
         || address.spec.reclaim_policy == ReclaimPolicy::Retain
@@ -244,10 +227,10 @@ fn pre_bound(
         Some(claim) if may_be_parked && is_parked(address, &claim.metadata.uid) => parked(claim),
         _ => Verdict::no(
             reason::WAITING_FOR_CLAIM,
-            format!("kept for claim {}/{}", claim_ref.namespace, claim_ref.name),
+            format!("kept for claim {claim_ref}"),
         ),
     };
-    let mut plan = unbound(view, address, valid, AddressPhase::Pending, verdict);
+    let mut plan = unbound(view, address, AddressPhase::Pending, verdict);
     // Two cores whose caches differ on the claim would overwrite each other's reason.
     if may_be_parked && !plan.writes.is_empty() && !view.claim.proven {
         return Err(vec![Need::Read(claim_ref.key())]);
@@ -257,24 +240,22 @@ fn pre_bound(
 }
 
 /// Whether the safety net has nothing left to do for an address whose claim is gone.
-fn is_reclaimed(address: &IPAddress, valid: bool) -> bool {
+fn is_reclaimed(address: &IPAddress) -> bool {
     if address.spec.reclaim_policy == ReclaimPolicy::Delete {
         return false;
     }
+    let valid = is_valid(address);
+    let says_invalid = address.says(condition::VALID, ConditionStatus::False);
     match address.phase() {
         Some(AddressPhase::Released) => valid,
         Some(phase) if phase.is_sticky() => says_reclaimed(address),
-        Some(AddressPhase::Pending) if !valid => says_reclaimed(address) && says_invalid(address),
+        Some(AddressPhase::Pending) if !valid => says_reclaimed(address) && says_invalid,
         _ => false,
     }
 }
 
 fn says_reclaimed(address: &IPAddress) -> bool {
     address.says(condition::RECLAIMED, ConditionStatus::True)
-}
-
-fn says_invalid(address: &IPAddress) -> bool {
-    address.says(condition::VALID, ConditionStatus::False)
 }
 
 /// The safety net: the claim is gone without its own flow having run (address step 6).
@@ -297,15 +278,13 @@ fn reclaim(view: &AddressView, address: &IPAddress) -> Plan {
 /// `Released`; where a driver's phase stands or the object is invalid, the condition `Reclaimed`
 /// records it (rule phases-of-drivers). Nothing if that is said already.
 pub(super) fn release(address: &IPAddress, now: Timestamp) -> Option<Write> {
-    if is_reclaimed(address, is_valid(address)) {
+    if is_reclaimed(address) {
         return None;
     }
     let mut released = address.clone();
     let held = address.spec.claim_ref.clone().unwrap_or_default();
-    let message = format!(
-        "claim {}/{} is gone; clear spec.claimRef to make the address available again",
-        held.namespace, held.name
-    );
+    let message =
+        format!("claim {held} is gone; clear spec.claimRef to make the address available again");
     let status = released.status.get_or_insert_default();
     let keeps_phase = status.phase.is_some_and(AddressPhase::is_sticky);
     if keeps_phase || !is_valid(address) {
@@ -329,11 +308,10 @@ pub(super) fn release(address: &IPAddress, now: Timestamp) -> Option<Write> {
 fn status(
     view: &AddressView,
     address: &IPAddress,
-    valid: bool,
     phase: AddressPhase,
     edit: impl FnOnce(&mut IPAddress),
 ) -> Plan {
-    let mut desired = address.clone();
+    let (mut desired, valid) = (address.clone(), is_valid(address));
     let phase = if valid { phase } else { AddressPhase::Pending };
     enter(&mut desired, phase);
     edit(&mut desired);
@@ -346,14 +324,8 @@ fn status(
 }
 
 /// The [`status`] of an address that serves no claim and is not reclaimed; `why` becomes its condition `Bound`.
-fn unbound(
-    view: &AddressView,
-    address: &IPAddress,
-    valid: bool,
-    phase: AddressPhase,
-    why: Verdict,
-) -> Plan {
-    status(view, address, valid, phase, |address| {
+fn unbound(view: &AddressView, address: &IPAddress, phase: AddressPhase, why: Verdict) -> Plan {
+    status(view, address, phase, |address| {
         address.say(condition::BOUND, why, view.now);
         address.unsay(condition::RECLAIMED);
     })

@@ -4,7 +4,7 @@ use super::ClaimView;
 use super::counts::{Past, assign, is_asked_for, serves};
 use super::held::{is_bound_by_core, is_valid, says_held_for_good};
 use super::status::is_refused_for_good;
-use crate::allot::{Ask, Families};
+use crate::allot::{Ask, Families, age};
 use crate::api::{IPAddress, IPAddressClaim};
 use crate::net::Ip;
 
@@ -46,10 +46,7 @@ pub fn ask(view: &ClaimView) -> Option<Ask> {
         class,
         families: Families::of(families)?,
         exact,
-        age: (
-            claim.metadata.creation_timestamp.unwrap_or_default(),
-            claim.metadata.uid.clone(),
-        ),
+        age: age(claim),
         takes_halves: true,
         holds: holds.filter_map(|address| address.ip()).collect(),
     })
@@ -57,8 +54,7 @@ pub fn ask(view: &ClaimView) -> Option<Ask> {
 
 /// The address that `spec.addressName` names, and its class, if the claim may have it. A driver may still make it.
 fn named(view: &ClaimView, claim: &IPAddressClaim) -> Option<(String, Ip)> {
-    let seen = view.named.get(&claim.spec.address_name);
-    let Some(address) = seen.and_then(|seen| seen.object.as_ref()) else {
+    let Some(address) = view.address(&claim.spec.address_name) else {
         let ip = Ip::from_object_name(&claim.spec.address_name)?;
         let fits = claim.spec.family.families() == [ip.family()];
         let class = view.class.class()?;

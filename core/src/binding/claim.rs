@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::class::{is_recorded, recorded_driver};
-use super::counts::{Assignment, Past, Slot, assign, reported};
+use super::counts::{Assignment, Past, Slot, assign};
 use super::held::{
     has_to_rest, holder_uid, is_given_up, is_matchable, mark_bound, says_bound_to,
     says_held_for_good, says_unbound,
@@ -12,9 +12,9 @@ use super::status::{self, Findings};
 use super::{ClaimView, Resolution, reclaim, surplus};
 use crate::api::{
     AddressPhase, ClaimFamily, ClaimPhase, Condition, ConditionStatus, IPAddress, IPAddressClaim,
-    IPAddressClaimStatus, IPAddressClass, Key, Kind, find_condition, names,
+    IPAddressClaimStatus, Key, Kind, Verdict, find_condition, names,
 };
-use crate::net::{Family, Ip};
+use crate::net::Ip;
 use crate::runtime::{Event, EventKind, Need, Plan, Write};
 use names::{condition, reason};
 
@@ -33,12 +33,6 @@ pub fn plan(view: &ClaimView) -> Result<Plan, Vec<Need>> {
     decide(view, claim)
 }
 
-/// What an address is to become for a claim, and how it is seen now.
-struct Taken {
-    now: Arc<IPAddress>,
-    matched: bool,
-}
-
 fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
     // Step 3, and which of the collected addresses count.
     let mut assignment = assign(view, claim)?;
@@ -51,13 +45,8 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
     {
         return Err(vec![Need::Read(claim.key())]);
     }
-    let mut taken: Vec<Taken> = assignment
-        .held()
-        .map(|address| Taken {
-            now: address.clone(),
-            matched: false,
-        })
-        .collect();
+    let held: Vec<Arc<IPAddress>> = assignment.held().cloned().collect();
+    let mut matched = Vec::new();
     // Steps 5 to 7, only with families missing and never for a claim that was bound (rule never-renumbered).
     let obstacle = obstacle(view, claim, &assignment);
     let mut class_consulted = false;
@@ -73,21 +62,18 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
             return Err(vec![Need::Barrier(Kind::IPAddressClass)]);
         }
         if obstacle.is_none() {
-            let found = matches(view, &assignment);
+            for (family, slot) in &mut assignment.slots {
+                let given = view.given.get(family).filter(|a| is_matchable(a));
+                if let (Slot::Missing, Some(address)) = (&slot, given) {
+                    *slot = Slot::Held(address.clone());
+                    matched.push(address.clone());
+                }
+            }
             // A match for a dead claim is no match to undo: once it says `Bound`, its policy decides.
             // Without its finalizer the claim is written first, which proves the same.
             let proves_itself = !claim.metadata.has_finalizer(names::CLAIM_PROTECTION);
-            if !found.is_empty() && !proves_itself && !view.claim.proven {
+            if !matched.is_empty() && !proves_itself && !view.claim.proven {
                 return Err(vec![Need::Read(claim.key())]);
-            }
-            for (address, family) in found {
-                taken.push(Taken {
-                    now: address.clone(),
-                    matched: true,
-                });
-                for slot in assignment.slots.iter_mut().filter(|(f, _)| *f == family) {
-                    slot.1 = Slot::Held(address.clone());
-                }
             }
         }
     }
@@ -142,22 +128,21 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
     main.metadata.add_finalizer(names::CLAIM_PROTECTION);
     // An address says that it is the claim's for good once all of them are: another core may win one of them.
     let mut marks = Vec::new();
-    for t in &taken {
-        let (taking, marking) = write_address(view, claim, t, &assignment);
+    for (at, address) in held.iter().chain(&matched).enumerate() {
+        let is_match = at >= held.len();
+        let (taking, marking) = write_address(view, claim, address, is_match, &assignment);
         if taking.is_none() && marking.is_none() {
-            prove_held(view, claim, &t.now, assignment.past)?;
+            prove_held(view, claim, address, assignment.past)?;
         }
         plan.writes.extend(taking);
         marks.extend(marking);
     }
     plan.writes.extend(marks);
-    let stamp_first = match &stamp {
-        Stamp::Remove => true,
-        Stamp::Write(_) => plan.writes.is_empty() && desired.phase == Some(ClaimPhase::Pending),
-        Stamp::Keep => false,
-    };
-    if stamp_first {
-        stamp.apply(&mut main);
+    if stamp.is_none() || plan.writes.is_empty() && desired.phase == Some(ClaimPhase::Pending) {
+        match stamp {
+            Some(driver) => main.metadata.annotate(names::PROVISIONER, driver),
+            None => drop(main.metadata.annotations.remove(names::PROVISIONER)),
+        }
     }
     if main.metadata != claim.metadata {
         plan.writes.insert(0, Write::update(main.clone()));
@@ -170,12 +155,9 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
             plan.tell(event);
         }
     }
-    if !stamp_first {
-        let mut stamped = main.clone();
-        stamp.apply(&mut stamped);
-        if stamped.metadata != main.metadata {
-            plan.writes.push(Write::update(stamped));
-        }
+    if let Some(driver) = stamp.filter(|_| main.stamp() != stamp) {
+        main.metadata.annotate(names::PROVISIONER, driver);
+        plan.writes.push(Write::update(main));
     }
     if plan.writes.is_empty() {
         // Surplus is looked at only once everything else is settled (rule one-address-a-family).
@@ -194,8 +176,8 @@ fn prove_held(
     past: Past,
 ) -> Result<(), Vec<Need>> {
     let name = &address.metadata.name;
-    let is_read = view.named.get(name).is_some_and(|seen| seen.proven);
-    if past != Past::Waiting || is_read || reported(claim).any(|entry| entry.name == *name) {
+    let is_read = view.is_proven(name);
+    if past != Past::Waiting || is_read || claim.reported().any(|entry| entry.name == *name) {
         return Ok(());
     }
     Err(vec![Need::Read(claim.key()), Need::Read(address.key())])
@@ -225,7 +207,7 @@ fn says_deleting(conditions: &[Condition]) -> bool {
 /// free: otherwise a claim that takes any address gets it first.
 fn can_be_made(view: &ClaimView, claim: &IPAddressClaim) -> bool {
     let name = &claim.spec.address_name;
-    let address = view.named.get(name).and_then(|s| s.object.as_ref());
+    let address = view.address(name);
     let class = view.class.class().map(|class| &class.metadata.name);
     let families = claim.spec.family.families();
     let fits = |ip: Ip| families == [ip.family()];
@@ -234,119 +216,86 @@ fn can_be_made(view: &ClaimView, claim: &IPAddressClaim) -> bool {
 }
 
 /// Why the spec itself keeps the claim from being bound (rule what-is-asked-for).
-fn obstacle(
-    view: &ClaimView,
-    claim: &IPAddressClaim,
-    assignment: &Assignment,
-) -> Option<(&'static str, String)> {
-    if claim.spec.address_name.is_empty() || assignment.is_complete() || assignment.has_lost() {
+fn obstacle(view: &ClaimView, claim: &IPAddressClaim, assignment: &Assignment) -> Option<Verdict> {
+    let name = &claim.spec.address_name;
+    if name.is_empty() || assignment.is_complete() || assignment.has_lost() {
         return None;
     }
-    let name = &claim.spec.address_name;
     if claim.spec.family == ClaimFamily::Dual {
-        return Some((
-            reason::INVALID_SPEC,
-            "spec.addressName names one address and spec.family Dual asks for two; drop one of \
-             them"
-                .to_owned(),
-        ));
+        let message = "spec.addressName names one address and spec.family Dual asks for two; drop one of them";
+        return Some(Verdict::no(reason::INVALID_SPEC, message));
     }
-    let Some(address) = view.named.get(name).and_then(|s| s.object.as_deref()) else {
-        if let Some(ip) = Ip::from_object_name(name)
-            && !claim.spec.family.families().contains(&ip.family())
-        {
-            return Some(other_family(name, ip, claim));
-        }
-        // What looks like the address itself is told from the object that it may well have.
-        let message = match Ip::parse(name) {
-            Ok(ip) => format!(
-                "spec.addressName is {name}, and no address object has that name; the one of this \
-                 IP is {}",
-                ip.object_name()
-            ),
-            Err(_) => format!("{} is not in the ledger", shown(name)),
-        };
-        return Some((reason::ADDRESS_NOT_FOUND, message));
-    };
-    let shown = shown(name);
-    let wanted = claim.spec.family.families();
-    if let Some(ip) = address.ip()
+    let said = |reason, what: &str| Some(Verdict::no(reason, format!("{} {what}", shown(name))));
+    let (address, wanted) = (view.address(name), claim.spec.family.families());
+    if let Some(ip) = address.map_or_else(|| Ip::from_object_name(name), |a| a.ip())
         && !wanted.contains(&ip.family())
     {
-        return Some(other_family(name, ip, claim));
+        let (is, wanted) = (ip.family(), claim.spec.family.as_str());
+        let what = format!("is {is} and spec.family asks for {wanted}");
+        return said(reason::ADDRESS_FAMILY_MISMATCH, &what);
     }
+    let Some(address) = address else {
+        let Ok(ip) = Ip::parse(name) else {
+            return said(reason::ADDRESS_NOT_FOUND, "is not in the ledger");
+        };
+        // The user wrote the IP itself, which may well have an object.
+        let message = format!(
+            "spec.addressName is {name}, and no address object has that name; the one of this IP is {}",
+            ip.object_name()
+        );
+        return Some(Verdict::no(reason::ADDRESS_NOT_FOUND, message));
+    };
     let class = &claim.spec.class_name;
     if !class.is_empty() && *class != address.spec.class_name {
-        return Some((
-            reason::ADDRESS_CLASS_MISMATCH,
-            format!("{shown} is not of class {class}, which spec.className asks for"),
-        ));
+        let what = format!("is not of class {class}, which spec.className asks for");
+        return said(reason::ADDRESS_CLASS_MISMATCH, &what);
     }
     if view.is_behind {
         return Some(wanted_by_others(name));
     }
     if address.metadata.is_deleting() {
-        return Some((
-            reason::ADDRESS_DELETING,
-            format!("{shown} is marked for deletion"),
-        ));
+        return said(reason::ADDRESS_DELETING, "is marked for deletion");
     }
     if let Some(holder) = &address.spec.claim_ref {
         if address.phase() == Some(AddressPhase::Released) {
-            return Some((
-                reason::ADDRESS_RELEASED,
-                format!("{shown} is kept after its release, until an administrator frees it"),
-            ));
+            let what = "is kept after its release, until an administrator frees it";
+            return said(reason::ADDRESS_RELEASED, what);
         }
         // Nothing of another namespace may show.
-        let by = if holder.namespace == claim.metadata.namespace {
-            format!("claim {}", holder.name)
-        } else {
-            "another claim".to_owned()
+        let by = match holder.namespace == claim.metadata.namespace {
+            true => format!("claim {}", holder.name),
+            false => "another claim".to_owned(),
         };
-        let how = if holder.uid.is_empty() {
-            "reserved for"
-        } else {
-            "held by"
+        let mut what = match holder.uid.is_empty() {
+            true => format!("is reserved for {by}"),
+            false => format!("is held by {by}"),
         };
-        let mut message = format!("{shown} is {how} {by}");
         // The object of a driver goes with its release, and the claim would then ask the default class.
         if class.is_empty() && address.spec.source.is_some() {
-            message += &format!(
-                "; to be next, set spec.className to {}",
-                address.spec.class_name
-            );
+            let class = &address.spec.class_name;
+            what += &format!("; to be next, set spec.className to {class}");
         }
-        return Some((reason::ADDRESS_IN_USE, message));
+        return said(reason::ADDRESS_IN_USE, &what);
     }
     if !address.spec.in_use_by.is_empty() {
-        return Some((
-            reason::ADDRESS_IN_USE,
-            format!("{shown} is in use outside the ledger"),
-        ));
+        return said(reason::ADDRESS_IN_USE, "is in use outside the ledger");
     }
-    if !is_matchable(address) {
-        let message = match address.phase() {
-            _ if address.is_associated() || address.is_seen_in_use() => {
-                "is still used by a workload".to_owned()
-            }
-            Some(AddressPhase::Available) if has_to_rest(address) => "has to rest first".to_owned(),
-            None => "is not available (phase not seen yet)".to_owned(),
-            Some(phase) => format!("is not available (phase {})", phase.as_str()),
-        };
-        return Some((reason::ADDRESS_NOT_AVAILABLE, format!("{shown} {message}")));
-    }
-    None
+    let what = match address.phase() {
+        _ if is_matchable(address) => return None,
+        _ if address.is_associated() || address.is_seen_in_use() => "is still used by a workload",
+        Some(AddressPhase::Available) if has_to_rest(address) => "has to rest first",
+        None => "is not available (phase not seen yet)",
+        Some(phase) => &format!("is not available (phase {})", phase.as_str()),
+    };
+    said(reason::ADDRESS_NOT_AVAILABLE, what)
 }
 
 /// Only the first of many claims for one address is told what has become of it. The others have a reason that
 /// stays, so that a release writes to none of them.
-pub(super) fn wanted_by_others(name: &str) -> (&'static str, String) {
-    let message = format!(
-        "an older claim asks for {}, too, and goes first",
-        shown(name)
-    );
-    (reason::ADDRESS_WANTED, message)
+pub(super) fn wanted_by_others(name: &str) -> Verdict {
+    let shown = shown(name);
+    let message = format!("an older claim asks for {shown}, too, and goes first");
+    Verdict::no(reason::ADDRESS_WANTED, message)
 }
 
 /// An address as people know it, by the name of its object.
@@ -357,58 +306,40 @@ fn shown(name: &str) -> String {
     }
 }
 
-fn other_family(name: &str, ip: Ip, claim: &IPAddressClaim) -> (&'static str, String) {
-    let (is, wanted) = (ip.family(), claim.spec.family.as_str());
-    let message = format!("{} is {is} and spec.family asks for {wanted}", shown(name));
-    (reason::ADDRESS_FAMILY_MISMATCH, message)
-}
-
-/// The free addresses that are given to the claim for its missing families (claim step 7).
-fn matches(view: &ClaimView, assignment: &Assignment) -> Vec<(Arc<IPAddress>, Family)> {
-    let missing = assignment.missing().into_iter();
-    let given = missing.filter_map(|family| {
-        let address = view.given.get(&family).filter(|a| is_matchable(a))?;
-        Some((address.clone(), family))
-    });
-    given.collect()
-}
-
 /// The writes that make an address the claim's: claimRef (or its missing uid) and protection in one, then phase
 /// and condition.
 fn write_address(
     view: &ClaimView,
     claim: &IPAddressClaim,
-    taken: &Taken,
+    seen: &IPAddress,
+    is_match: bool,
     assignment: &Assignment,
 ) -> (Option<Write>, Option<Write>) {
     let uid = claim.metadata.uid.as_str();
-    let mut address = IPAddress::clone(&taken.now);
+    let mut address = seen.clone();
     if holder_uid(&address).is_empty() {
         // It was about the last binding. Left here, it would let anybody undo one to the same claim.
         address.metadata.annotations.remove(names::TAKE_FROM);
     }
-    if taken.matched {
+    if is_match {
         address.spec.claim_ref = Some(claim.reference());
-        address
-            .metadata
-            .annotations
-            .insert(names::BOUND_BY_CORE.to_owned(), uid.to_owned());
+        address.metadata.annotate(names::BOUND_BY_CORE, uid);
     } else if holder_uid(&address).is_empty()
         && let Some(r) = &mut address.spec.claim_ref
     {
         // Step 4. The claimRef is not the core's, so it gets no mark (rule one-address-a-family).
         r.uid = uid.to_owned();
     }
-    if assignment.fence && !taken.matched {
+    if assignment.fence && !is_match {
         // The mark goes, so that a late undoing by another controller loses its swap (rule one-address-a-family).
         address.metadata.annotations.remove(names::BOUND_BY_CORE);
     }
     if !address.metadata.is_deleting() {
         address.metadata.add_finalizer(names::ADDRESS_PROTECTION);
     }
-    let taking = (address != *taken.now).then(|| Write::update(address.clone()));
+    let taking = (address != *seen).then(|| Write::update(address.clone()));
     // As the store will count it: the condition is about what is written here.
-    address.metadata.generation += u64::from(address.spec != taken.now.spec);
+    address.metadata.generation += u64::from(address.spec != seen.spec);
     let mut marked = address.clone();
     // Once said it stays so, whatever becomes of the claim's status.
     let for_good =
@@ -420,60 +351,27 @@ fn write_address(
     (taking, (!settled).then(|| Write::update_status(marked)))
 }
 
-/// What is to happen to the claim's stamp.
-enum Stamp {
-    Keep,
-    Remove,
-    Write(String),
-}
-
-impl Stamp {
-    fn apply(&self, claim: &mut IPAddressClaim) {
-        match self {
-            Stamp::Keep => {}
-            Stamp::Remove => {
-                claim.metadata.annotations.remove(names::PROVISIONER);
-            }
-            Stamp::Write(driver) => {
-                claim
-                    .metadata
-                    .annotations
-                    .insert(names::PROVISIONER.to_owned(), driver.clone());
-            }
-        }
-    }
-}
-
-/// The stamp mirrors the resolved class while the claim waits, is kept once it is bound, and goes
-/// where no driver may provision (rule match-before-stamp). A bound claim without one gets that of the class that its
-/// status records, whatever has become of the class since.
-fn stamp(
-    view: &ClaimView,
-    claim: &IPAddressClaim,
-    desired: &IPAddressClaimStatus,
+/// The stamp that the claim should have. It mirrors the resolved class while the claim waits, is kept once it is bound,
+/// and goes where no driver may provision (rule match-before-stamp). A bound claim without one gets that of the class
+/// that its status records, whatever has become of the class since.
+fn stamp<'a>(
+    view: &'a ClaimView,
+    claim: &'a IPAddressClaim,
+    desired: &'a IPAddressClaimStatus,
     is_hindered: bool,
-) -> Result<Stamp, Vec<Need>> {
-    let driver_of = |class: Option<&Arc<IPAddressClass>>| match class {
-        Some(class) if !class.spec.provisioner.is_empty() => {
-            Stamp::Write(class.spec.provisioner.clone())
-        }
-        _ => Stamp::Keep,
-    };
+) -> Result<Option<&'a str>, Vec<Need>> {
+    let kept = claim.stamp();
     match desired.phase {
-        Some(ClaimPhase::Bound) => Ok(match recorded_driver(&desired.conditions) {
-            Some(driver) if claim.stamp().is_none() => Stamp::Write(driver.to_owned()),
-            _ => Stamp::Keep,
-        }),
-        Some(ClaimPhase::Lost) => Ok(Stamp::Remove),
-        _ if is_hindered || !claim.spec.address_name.is_empty() => Ok(Stamp::Remove),
+        Some(ClaimPhase::Bound) => Ok(kept.or(recorded_driver(&desired.conditions))),
+        Some(ClaimPhase::Lost) => Ok(None),
+        _ if is_hindered || !claim.spec.address_name.is_empty() => Ok(None),
         _ => match &view.class {
-            Resolution::Class(class) => Ok(driver_of(Some(class))),
-            _ if claim.stamp().is_none() => Ok(Stamp::Keep),
-            Resolution::NotFound { proven: true, .. } => Ok(Stamp::Remove),
+            Resolution::Class(class) if class.spec.provisioner.is_empty() => Ok(kept),
+            Resolution::Class(class) => Ok(Some(&class.spec.provisioner)),
+            _ if kept.is_none() => Ok(None),
+            Resolution::NotFound { proven: true, .. } => Ok(None),
             Resolution::NotFound { name, .. } => Err(vec![Need::Read(Key::class(name))]),
-            Resolution::NoDefault | Resolution::ManyDefaults(_) if view.classes_current => {
-                Ok(Stamp::Remove)
-            }
+            _ if view.classes_current => Ok(None),
             _ => Err(vec![Need::Barrier(Kind::IPAddressClass)]),
         },
     }

@@ -1,6 +1,10 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::api::{ClaimPhase, Condition, IPAddressClaim, IPAddressClass, find_condition, names};
+use crate::api::{
+    ClaimPhase, Condition, IPAddressClaim, IPAddressClass, Verdict, find_condition, names,
+};
+use crate::runtime::Seen;
 use names::{condition, reason};
 
 /// What the class of a claim resolves to (claim step 6).
@@ -22,42 +26,25 @@ pub enum Resolution {
     ManyDefaults(Vec<String>),
 }
 
-/// Knows the classes.
-pub trait ClassLookup {
-    /// The class of this name, and whether that was read at `Latest`.
-    fn class(&self, name: &str) -> (Option<Arc<IPAddressClass>>, bool);
-    /// The classes that are annotated as the default, in name order.
-    fn defaults(&self) -> Vec<Arc<IPAddressClass>>;
-}
-
 /// Resolves a claim's class: `spec.className`, then the sticky `status.className`, then the one
 /// default. The core refuses to guess among several.
-pub fn resolve(claim: &IPAddressClaim, classes: &dyn ClassLookup) -> Resolution {
-    let sticky = recorded_class(claim).filter(|_| !was_edited(claim));
-    let name = [Some(claim.spec.class_name.as_str()), sticky]
-        .into_iter()
-        .flatten()
-        .find(|name| !name.is_empty());
-    if let Some(name) = name {
-        return match classes.class(name) {
-            (Some(class), _) => Resolution::Class(class),
-            (None, proven) => Resolution::NotFound {
-                name: name.to_owned(),
-                proven,
-            },
-        };
+pub fn resolve(
+    claim: &IPAddressClaim,
+    class: impl Fn(&str) -> Seen<IPAddressClass>,
+    defaults: &BTreeMap<String, Arc<IPAddressClass>>,
+) -> Resolution {
+    let name = match claim.spec.class_name.as_str() {
+        "" if !was_edited(claim) => recorded_class(claim).unwrap_or_default(),
+        name => name,
+    };
+    if !name.is_empty() {
+        let (Seen { object, proven }, name) = (class(name), name.to_owned());
+        return object.map_or(Resolution::NotFound { name, proven }, Resolution::Class);
     }
-    let mut defaults = classes.defaults();
-    match (defaults.pop(), defaults.is_empty()) {
-        (None, _) => Resolution::NoDefault,
-        (Some(class), true) => Resolution::Class(class),
-        (Some(last), false) => Resolution::ManyDefaults(
-            defaults
-                .iter()
-                .chain([&last])
-                .map(|c| c.metadata.name.clone())
-                .collect(),
-        ),
+    match defaults.values().next() {
+        None => Resolution::NoDefault,
+        Some(class) if defaults.len() == 1 => Resolution::Class(class.clone()),
+        Some(_) => Resolution::ManyDefaults(defaults.keys().cloned().collect()),
     }
 }
 
@@ -101,12 +88,13 @@ pub(super) fn recorded_driver(conditions: &[Condition]) -> Option<&str> {
 }
 
 /// What the condition `ClassResolved` says of a class that was found.
-pub(super) fn found(class: &IPAddressClass) -> String {
+pub(super) fn found(class: &IPAddressClass) -> Verdict {
     let name = &class.metadata.name;
-    match class.spec.provisioner.as_str() {
+    let message = match class.spec.provisioner.as_str() {
         "" => format!("{CLASS_MARK}{name}"),
         driver => format!("{CLASS_MARK}{name}{DRIVER_MARK}{driver}"),
-    }
+    };
+    Verdict::yes(reason::RESOLVED, message)
 }
 
 impl Resolution {
@@ -118,17 +106,17 @@ impl Resolution {
         }
     }
 
-    /// Reason and message of the claim's conditions.
-    pub(super) fn explain(&self) -> (&'static str, String) {
+    /// What the condition `ClassResolved` says.
+    pub(super) fn verdict(&self) -> Verdict {
         match self {
-            Resolution::Class(class) => (reason::RESOLVED, found(class)),
-            Resolution::NotFound { name, .. } => (
+            Resolution::Class(class) => found(class),
+            Resolution::NotFound { name, .. } => Verdict::no(
                 reason::CLASS_NOT_FOUND,
                 format!(
                     "{CLASS_MARK}{name} does not exist; create it, or name another in spec.className"
                 ),
             ),
-            Resolution::NoDefault => (
+            Resolution::NoDefault => Verdict::no(
                 reason::NO_DEFAULT_CLASS,
                 format!(
                     "the claim names no class and no class is the default; name one in spec.className, or \
@@ -136,7 +124,7 @@ impl Resolution {
                     names::DEFAULT_CLASS
                 ),
             ),
-            Resolution::ManyDefaults(all) => (
+            Resolution::ManyDefaults(all) => Verdict::no(
                 reason::MULTIPLE_DEFAULT_CLASSES,
                 format!(
                     "the claim names no class and several are the default: {}; name one in spec.className, or \

@@ -51,9 +51,7 @@ impl Assignment {
 
     /// Whether every family has its address.
     pub(super) fn is_complete(&self) -> bool {
-        self.slots
-            .iter()
-            .all(|(_, slot)| matches!(slot, Slot::Held(_)))
+        self.held().count() == self.slots.len()
     }
 
     /// The families of which nothing counts and nothing was lost: those that may be matched.
@@ -67,9 +65,15 @@ impl Assignment {
 
     /// Whether an address that counted is lost.
     pub(super) fn has_lost(&self) -> bool {
-        self.slots
-            .iter()
-            .any(|(_, slot)| matches!(slot, Slot::Lost(_)))
+        self.lost().next().is_some()
+    }
+
+    /// The addresses that counted and are lost.
+    pub(super) fn lost(&self) -> impl Iterator<Item = &ClaimedAddress> {
+        self.slots.iter().filter_map(|(_, slot)| match slot {
+            Slot::Lost(entry) => Some(entry),
+            _ => None,
+        })
     }
 }
 
@@ -108,17 +112,11 @@ pub(super) fn past(claim: &IPAddressClaim) -> Past {
     }
 }
 
-/// The addresses that the claim's status names: first those held, then those lost.
-pub(super) fn reported(claim: &IPAddressClaim) -> impl Iterator<Item = &ClaimedAddress> {
-    claim
-        .status
-        .iter()
-        .flat_map(|s| s.addresses.iter().chain(&s.lost_addresses))
-}
-
 /// The addresses of this family that the claim's status names.
 fn reported_of(claim: &IPAddressClaim, family: Family) -> impl Iterator<Item = &ClaimedAddress> {
-    reported(claim).filter(move |e| Ip::parse(&e.address).is_ok_and(|ip| ip.family() == family))
+    claim
+        .reported()
+        .filter(move |e| Ip::parse(&e.address).is_ok_and(|ip| ip.family() == family))
 }
 
 /// The address that the claim's status names for this family.
@@ -171,18 +169,13 @@ fn reported_slot(
     // The core names one address for a family, held or lost. Where there are more, somebody has added
     // to them: the one that serves is its own, or else the one on record as lost, which stands last.
     let is_kept = |entry: &&ClaimedAddress| {
-        let seen = view.named.get(&entry.name).and_then(|s| s.object.as_ref());
+        let seen = view.address(&entry.name);
         seen.is_some_and(|a| keeps(a, claim, wanted))
     };
     let named = || reported_of(claim, wanted);
     let Some(reported) = named().find(is_kept).or_else(|| named().last()) else {
         return Ok((Slot::Missing, false));
     };
-    let is_proven = |name: &str| view.named.get(name).is_some_and(|seen| seen.proven);
-    let address = view
-        .named
-        .get(&reported.name)
-        .and_then(|s| s.object.as_ref());
     // An entry that is on record as lost needs no second proof: nothing is published by it.
     let on_record = claim.status.as_ref().is_some_and(|s| {
         let names_it = |all: &[ClaimedAddress]| all.iter().any(|e| e.name == reported.name);
@@ -197,15 +190,15 @@ fn reported_slot(
     // The core completes the uid before it reports an address. Where it is missing, the status does not decide
     // against an address that the claim was bound to.
     let decides = |a: &IPAddress| !holder_uid(a).is_empty() || had().is_none();
-    let address = address.filter(|a| decides(a));
+    let address = view.address(&reported.name).filter(|a| decides(a));
     if let Some(address) = address.filter(|a| keeps(a, claim, wanted)) {
         // A view that lags may still show what was lost.
-        if on_record && !is_proven(&reported.name) {
+        if on_record && !view.is_proven(&reported.name) {
             return Err(prove());
         }
         return Ok((Slot::Held(address.clone()), false));
     }
-    if !on_record && !is_proven(&reported.name) {
+    if !on_record && !view.is_proven(&reported.name) {
         return Err(prove());
     }
     let chosen = of_family(view, wanted)
@@ -219,7 +212,7 @@ fn reported_slot(
     if let Some(had) = had().filter(|_| !is_its_own) {
         // The status is wrong. Nothing is said of either address on an old view.
         let names = [&reported.name, &had.metadata.name];
-        let unproven = names.into_iter().filter(|name| !is_proven(name));
+        let unproven = names.into_iter().filter(|name| !view.is_proven(name));
         let needs: Vec<Need> = unproven.map(|n| Need::Read(Key::address(n))).collect();
         return match had.phase() {
             _ if !needs.is_empty() => Err(needs),
@@ -340,7 +333,9 @@ pub(super) fn entry(address: &IPAddress) -> ClaimedAddress {
 fn preference(address: &IPAddress, claim: &IPAddressClaim) -> impl Ord + use<> {
     (
         !says_bound_to(address, &claim.metadata.uid),
-        !reported(claim).any(|entry| entry.name == address.metadata.name),
+        !claim
+            .reported()
+            .any(|entry| entry.name == address.metadata.name),
         address.metadata.is_deleting(),
         Reverse(address.is_associated()),
         Reverse(address.phase() == Some(AddressPhase::Bound)),

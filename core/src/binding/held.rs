@@ -56,11 +56,7 @@ pub(super) fn family(address: &IPAddress) -> Option<Family> {
 
 /// The uid in the claimRef; empty without one.
 pub(super) fn holder_uid(address: &IPAddress) -> &str {
-    address
-        .spec
-        .claim_ref
-        .as_ref()
-        .map_or("", |r| r.uid.as_str())
+    address.spec.claim_ref.as_ref().map_or("", |r| &r.uid)
 }
 
 /// Whether the claimRef names this claim: with its uid, or without any (claim step 3).
@@ -101,7 +97,7 @@ pub(super) fn is_let_serve(address: &IPAddress, claim_uid: &str) -> bool {
 }
 
 /// Whether the address was reclaimed: its claim was proven to be gone.
-pub(super) fn is_given_up(address: &IPAddress) -> bool {
+pub fn is_given_up(address: &IPAddress) -> bool {
     address.phase() == Some(AddressPhase::Released)
         || address.says(names::condition::RECLAIMED, ConditionStatus::True)
 }
@@ -185,18 +181,10 @@ pub(super) fn mark_bound(
         status.phase = Some(AddressPhase::Bound);
     }
     let (reason, how) = match for_good {
-        true => (names::reason::BOUND, "held by claim"),
-        false => (
-            names::reason::PARTIALLY_BOUND,
-            "half of what is asked for by claim",
-        ),
+        true => (names::reason::BOUND, "held"),
+        false => (names::reason::PARTIALLY_BOUND, "half of what is asked for"),
     };
-    let verdict = Verdict::yes(
-        reason,
-        format!(
-            "{how} {}/{}{CLASS_MARK}{class}{UID_MARK}{}",
-            claim.metadata.namespace, claim.metadata.name, claim.metadata.uid
-        ),
-    );
-    address.say(names::condition::BOUND, verdict, now);
+    let (holder, uid) = (claim.reference(), claim.uid());
+    let message = format!("{how} by claim {holder}{CLASS_MARK}{class}{UID_MARK}{uid}");
+    address.say(names::condition::BOUND, Verdict::yes(reason, message), now);
 }

@@ -25,6 +25,6 @@ mod view;
 
 pub use ask::ask;
 pub use binder::{Binder, BinderOptions};
-pub use class::{ClassLookup, Resolution, recorded_class, resolve};
-pub use held::{has_to_rest, is_half, is_matchable, is_unused, is_valid};
+pub use class::{Resolution, recorded_class, resolve};
+pub use held::{has_to_rest, is_given_up, is_half, is_matchable, is_unused, is_valid};
 pub use view::{AddressView, ClaimView};

@@ -1,7 +1,7 @@
 //! The plan for a claim that is being deleted.
 
 use super::address::release;
-use super::counts::{reported, reported_for};
+use super::counts::reported_for;
 use super::held::{
     family, holder_uid, is_bound_by_core, is_leaving, is_parked, names_claim, says_bound_to,
 };
@@ -73,7 +73,7 @@ fn took_effect(
     claim: &IPAddressClaim,
     address: &IPAddress,
 ) -> Result<bool, Vec<Need>> {
-    if reported(claim).any(|e| e.name == address.metadata.name) {
+    if claim.reported().any(|e| e.name == address.metadata.name) {
         return Ok(true);
     }
     if !says_bound_to(address, &claim.metadata.uid) {
@@ -82,15 +82,11 @@ fn took_effect(
     let Some(other) = family(address).and_then(|f| reported_for(claim, f)) else {
         return Ok(true);
     };
-    match view.named.get(&other.name) {
-        Some(seen) if seen.proven => {
-            let counts = |o: &IPAddress| names_claim(o, claim) && !is_parked(o, claim.uid());
-            Ok(!seen.object.as_deref().is_some_and(counts))
-        }
+    if !view.is_proven(&other.name) {
         // The claim last: what is read before an address proves nothing about that (rule absence-needs-proof).
-        _ => Err(vec![
-            Need::Read(Key::address(&other.name)),
-            Need::Read(claim.key()),
-        ]),
+        let address = Need::Read(Key::address(&other.name));
+        return Err(vec![address, Need::Read(claim.key())]);
     }
+    let other = view.address(&other.name);
+    Ok(!other.is_some_and(|other| names_claim(other, claim) && !is_parked(other, claim.uid())))
 }

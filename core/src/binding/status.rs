@@ -20,7 +20,7 @@ pub(super) struct Findings<'a> {
     /// Whether its class was asked for in this pass.
     pub(super) class_consulted: bool,
     /// Why nothing else can be had, if the spec itself is the reason.
-    pub(super) obstacle: Option<(&'static str, String)>,
+    pub(super) obstacle: Option<Verdict>,
 }
 
 /// The phase that the assignment makes.
@@ -48,14 +48,7 @@ pub(super) fn compute(
     status.addresses = held.iter().map(|a| entry(a)).collect();
     status.lost_addresses = Vec::new();
     if phase == ClaimPhase::Lost {
-        let lost = findings
-            .assignment
-            .slots
-            .iter()
-            .filter_map(|(_, slot)| match slot {
-                Slot::Lost(entry) => Some(entry.clone()),
-                _ => None,
-            });
+        let lost = findings.assignment.lost().cloned();
         if prunes_additions(view, claim) {
             status.addresses.extend(lost);
             status.addresses.sort_by(|a, b| a.name.cmp(&b.name));
@@ -63,12 +56,8 @@ pub(super) fn compute(
             status.lost_addresses = lost.collect();
         }
     }
-    status.address_text = status
-        .addresses
-        .iter()
-        .map(|e| e.address.as_str())
-        .collect::<Vec<_>>()
-        .join(",");
+    let texts = status.addresses.iter().map(|entry| entry.address.as_str());
+    status.address_text = Vec::from_iter(texts).join(",");
     write_conditions(view, claim, findings, phase, &held, &mut status);
     if findings.class_consulted
         && let Some(class) = view.class.class()
@@ -98,12 +87,13 @@ fn record_class(
         && let Some(class) = &view.stamp_class
         && class.metadata.name == status.class_name
     {
-        let verdict = Verdict::yes(reason::RESOLVED, found(class));
+        let (all, generation) = (&mut status.conditions, claim.metadata.generation);
+        let verdict = found(class);
         set_condition(
-            &mut status.conditions,
+            all,
             condition::CLASS_RESOLVED,
             verdict,
-            claim.metadata.generation,
+            generation,
             view.now,
         );
     }
@@ -126,11 +116,7 @@ fn write_conditions(
         });
     let all: &mut Vec<Condition> = &mut status.conditions;
     if findings.class_consulted {
-        let (reason, message) = view.class.explain();
-        let verdict = match view.class.class() {
-            Some(_) => Verdict::yes(reason, message),
-            None => Verdict::no(reason, message),
-        };
+        let verdict = view.class.verdict();
         set_condition(all, condition::CLASS_RESOLVED, verdict, generation, now);
     } else if phase == ClaimPhase::Pending || is_wrong_guess {
         remove_condition(all, condition::CLASS_RESOLVED);
@@ -144,39 +130,25 @@ fn write_conditions(
         ClaimPhase::Pending => pending(view, claim, findings, held),
     };
     set_condition(all, condition::BOUND, verdict, generation, now);
-    let deleting: Vec<&str> = held
-        .iter()
-        .filter(|a| a.metadata.is_deleting())
-        .map(|a| a.metadata.name.as_str())
-        .collect();
-    let parked: Vec<&str> = view
-        .addresses
-        .iter()
-        .filter(|a| is_parked(a, &claim.metadata.uid))
-        .map(|a| a.metadata.name.as_str())
-        .collect();
-    for (type_, reason, names, what) in [
-        (
-            condition::ADDRESS_DELETING,
-            reason::ADDRESS_DELETING,
-            deleting,
-            "marked for deletion: when this claim is deleted, it goes",
-        ),
-        (
-            condition::ADDRESS_PARKED,
-            reason::ADDRESS_PARKED,
-            parked,
-            "kept aside, bound to this claim beside what it asks for, until this claim is deleted or \
-             an admin lets it serve",
-        ),
-    ] {
-        if names.is_empty() {
-            remove_condition(all, type_);
-        } else {
-            let verdict = Verdict::yes(reason, format!("{}: {what}", names.join(", ")));
-            set_condition(all, type_, verdict, generation, now);
-        }
-    }
+    let deleting = held.iter().copied().filter(|a| a.metadata.is_deleting());
+    let what = "marked for deletion: when this claim is deleted, it goes";
+    let verdict = naming(deleting, reason::ADDRESS_DELETING, what);
+    set_condition(all, condition::ADDRESS_DELETING, verdict, generation, now);
+    let parked = view.addresses.iter().filter(|a| is_parked(a, claim.uid()));
+    let what = "kept aside, bound to this claim beside what it asks for, until this claim is deleted or an admin \
+                lets it serve";
+    let verdict = naming(parked.map(AsRef::as_ref), reason::ADDRESS_PARKED, what);
+    set_condition(all, condition::ADDRESS_PARKED, verdict, generation, now);
+}
+
+/// Says `what` of these addresses, if there are any.
+fn naming<'a>(
+    all: impl Iterator<Item = &'a IPAddress>,
+    reason: &str,
+    what: &str,
+) -> Option<Verdict> {
+    let names: Vec<&str> = all.map(|address| address.metadata.name.as_str()).collect();
+    (!names.is_empty()).then(|| Verdict::yes(reason, format!("{}: {what}", names.join(", "))))
 }
 
 fn lost_message(findings: &Findings<'_>) -> String {
@@ -203,27 +175,25 @@ fn pending(
     findings: &Findings<'_>,
     held: &[&IPAddress],
 ) -> Verdict {
-    if let Some((reason, message)) = &findings.obstacle {
+    if let Some(obstacle) = &findings.obstacle {
         // The driver of its class may make an address that does not exist, and knows why it does not.
-        if *reason == reason::ADDRESS_NOT_FOUND && findings.class_consulted {
+        if obstacle.reason == reason::ADDRESS_NOT_FOUND && findings.class_consulted {
             let Some(class) = view.class.class() else {
-                let (_, why) = view.class.explain();
-                let message = format!("{message}, and no driver provides it: {why}");
-                return Verdict::no(*reason, message);
+                let why = view.class.verdict().message;
+                let message = format!("{}, and no driver provides it: {why}", obstacle.message);
+                return Verdict::no(reason::ADDRESS_NOT_FOUND, message);
             };
             if view.is_behind {
-                let (reason, message) = wanted_by_others(&claim.spec.address_name);
-                return Verdict::no(reason, message);
+                return wanted_by_others(&claim.spec.address_name);
             }
             if let Some(said) = said_by_driver(claim, class) {
                 return Verdict::no(said.reason, said.message);
             }
         }
-        return Verdict::no(*reason, message.clone());
+        return obstacle.clone();
     }
     let Some(class) = view.class.class() else {
-        let (reason, message) = view.class.explain();
-        return Verdict::no(reason, message);
+        return view.class.verdict();
     };
     let provisioner = class.spec.provisioner.as_str();
     let (reason, message) = match said_by_driver(claim, class) {
@@ -280,9 +250,7 @@ fn sound(mut said: ProvisioningStatus) -> Option<ProvisioningStatus> {
     {
         return None;
     }
-    if said.message.chars().count() > MAX_MESSAGE {
-        said.message = said.message.chars().take(MAX_MESSAGE).collect();
-    }
+    said.message = said.message.chars().take(MAX_MESSAGE).collect();
     Some(said)
 }
 
@@ -290,11 +258,7 @@ fn sound(mut said: ProvisioningStatus) -> Option<ProvisioningStatus> {
 /// and this claim was written with addresses and is without the text that is always written with
 /// them.
 fn prunes_additions(view: &ClaimView, claim: &IPAddressClaim) -> bool {
-    !view.additions_kept
-        && claim
-            .status
-            .as_ref()
-            .is_some_and(IPAddressClaimStatus::lacks_additions)
+    !view.additions_kept && claim.status.iter().any(|status| status.lacks_additions())
 }
 
 /// Whether writing `desired` would change what the server keeps. A field that it drops is not

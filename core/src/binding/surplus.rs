@@ -7,7 +7,7 @@ use super::counts::{Assignment, Past, Slot, is_asked_for};
 use super::held::{
     family, holder_uid, is_bound_by_core, is_half, is_let_serve, is_parked, is_valid, says_bound_to,
 };
-use crate::api::{ClaimRef, IPAddress, IPAddressClaim, Key, Timestamp, Verdict, names};
+use crate::api::{IPAddress, IPAddressClaim, Key, Timestamp, Verdict, names};
 use crate::runtime::{Event, EventKind, Need, Plan, Write};
 use names::{condition, reason};
 
@@ -77,20 +77,13 @@ fn passed_over<'a>(
         // made for it stand in the place of what it asks for now.
         let is_its_own = holder_uid(address) == uid || address.spec.source.is_some();
         let is_left = assignment.past == Past::Waiting && is_its_own;
+        // A driver takes a pair apart by deleting the half that it has made.
+        let is_taken_back = view.taken_back.contains(&address.metadata.name)
+            || address.metadata.is_deleting() && is_half(address) && !address.is_associated();
         return match is_asked_for(address, claim) {
             _ if !is_left => None,
             false => Some(PassedOver::Unasked),
-            // A driver takes a pair apart by deleting the half that it has made.
-            true if address.metadata.is_deleting()
-                && is_half(address)
-                && !address.is_associated() =>
-            {
-                Some(PassedOver::TakenBack)
-            }
-            true => view
-                .taken_back
-                .contains(&address.metadata.name)
-                .then_some(PassedOver::TakenBack),
+            true => is_taken_back.then_some(PassedOver::TakenBack),
         };
     }
     let of = family(address)?;
@@ -106,10 +99,9 @@ fn passed_over<'a>(
 }
 
 fn prove(view: &ClaimView, claim: &IPAddressClaim, why: PassedOver<'_>) -> Result<(), Vec<Need>> {
-    let is_read = |name: &str| view.named.get(name).is_some_and(|seen| seen.proven);
     // The claim last: what is read before an address proves nothing about that (rule absence-needs-proof).
     match why {
-        PassedOver::Other(name) if !is_read(name) => Err(vec![
+        PassedOver::Other(name) if !view.is_proven(name) => Err(vec![
             Need::Read(Key::address(name)),
             Need::Read(claim.key()),
         ]),
@@ -134,10 +126,7 @@ fn announce(
         PassedOver::TakenBack => "misses another one with it, and others are served with this one",
         PassedOver::Other(_) | PassedOver::Unasked => "does not ask for it any more",
     };
-    let message = format!(
-        "claim {}/{} {cause}",
-        claim.metadata.namespace, claim.metadata.name
-    );
+    let message = format!("claim {} {cause}", claim.reference());
     let verdict = Verdict::no(reason::NOT_ASKED_FOR, message);
     told.say(condition::BOUND, verdict, now);
     Write::update_status(told)
@@ -146,7 +135,7 @@ fn announce(
 /// Takes back a binding that the core made and that does not count.
 pub(super) fn undo(address: &IPAddress) -> Write {
     let mut free = address.clone();
-    free.spec.claim_ref = None::<ClaimRef>;
+    free.spec.claim_ref = None;
     free.metadata.annotations.remove(names::BOUND_BY_CORE);
     Write::update(free)
 }
@@ -155,10 +144,7 @@ pub(super) fn undo(address: &IPAddress) -> Write {
 fn park(claim: &IPAddressClaim, address: &IPAddress, why: PassedOver<'_>, plan: &mut Plan) {
     let uid = claim.metadata.uid.clone();
     let mut parked = address.clone();
-    parked
-        .metadata
-        .annotations
-        .insert(names::PARKED_FOR.to_owned(), uid.clone());
+    parked.metadata.annotate(names::PARKED_FOR, &uid);
     plan.writes.push(Write::update(parked));
     let cause = match why {
         PassedOver::Other(_) => "was bound to this claim in addition to what it asks for",

@@ -39,6 +39,18 @@ pub struct ClaimView {
     pub now: Timestamp,
 }
 
+impl ClaimView {
+    /// The address of this name among `named`.
+    pub(super) fn address(&self, name: &str) -> Option<&Arc<IPAddress>> {
+        self.named.get(name)?.object.as_ref()
+    }
+
+    /// Whether this pass has read the address of this name at `Latest`.
+    pub(super) fn is_proven(&self, name: &str) -> bool {
+        self.named.get(name).is_some_and(|seen| seen.proven)
+    }
+}
+
 /// All that a plan for an address may look at.
 #[derive(Clone, Debug)]
 pub struct AddressView {

@@ -18,10 +18,11 @@ mod block;
 mod loan;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::try_join_all;
+use parking_lot::{RwLock, RwLockReadGuard};
 
 use super::record::Cannot;
 use super::space::{Source, Tried};
@@ -52,9 +53,9 @@ pub(super) struct Ground {
 }
 
 impl Ground {
-    /// The view, which is valid after each of its changes.
+    /// The view.
     pub(super) fn space(&self) -> RwLockReadGuard<'_, Space> {
-        self.space.read().unwrap_or_else(PoisonError::into_inner)
+        self.space.read()
     }
 
     /// Returns when everything was seen once: before that, nothing is known to be reserved.

@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use super::desk::{Desk, Ground};
@@ -37,24 +38,19 @@ impl Counter {
     fn enter(&self, request: &Request) -> oneshot::Receiver<Result<Reply, Refused>> {
         let (reply, answer) = oneshot::channel();
         let request = request.clone();
-        lock(&self.waiting).push(Waiting { request, reply });
+        self.waiting.lock().push(Waiting { request, reply });
         answer
     }
 
     /// The requests that are served together, and where their answers go.
     fn batch(&self) -> (Vec<Request>, Vec<oneshot::Sender<Result<Reply, Refused>>>) {
-        let mut waiting = lock(&self.waiting);
+        let mut waiting = self.waiting.lock();
         // Nobody waits any more for the answer to a request that was cut off.
         waiting.retain(|one| !one.reply.is_closed());
         let count = waiting.len().min(BATCH);
         let batch = waiting.drain(..count);
         batch.map(|one| (one.request, one.reply)).unzip()
     }
-}
-
-// What these locks guard is valid after each change, so a poisoned one is usable.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Blocks {
@@ -122,7 +118,7 @@ impl Blocks {
     }
 
     fn counter(&self, node: &str) -> Arc<Counter> {
-        let mut counters = lock(&self.counters);
+        let mut counters = self.counters.lock();
         // Those that nobody is at are of no use if they know nothing, or their node is gone.
         if !counters.contains_key(node) {
             let space = self.space();
@@ -147,11 +143,7 @@ impl Observer for Blocks {
     }
 
     fn observe(&self, changes: &[Change]) {
-        let mut space = self
-            .ground
-            .space
-            .write()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut space = self.ground.space.write();
         changes.iter().for_each(|change| space.observe(change));
     }
 

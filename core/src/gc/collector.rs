@@ -1,10 +1,11 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::try_join_all;
+use parking_lot::Mutex;
 
 use super::Leak;
 use super::judge;
@@ -228,13 +229,13 @@ impl Collector {
     /// on its node.
     #[must_use]
     pub fn in_cluster(self) -> Collector {
-        self.state().workloads.are_all = true;
+        self.state.lock().workloads.are_all = true;
         self
     }
 
     /// What nobody has any more, and when it will be released.
     pub fn leaks(&self) -> Vec<Leak> {
-        let (state, now) = (self.state(), self.clock.monotonic());
+        let (state, now) = (self.state.lock(), self.clock.monotonic());
         let new = Patience::default();
         let of = |(name, holder): (&String, &Arc<IPHolder>)| {
             let patience = state.patience.get(name).unwrap_or(&new);
@@ -245,7 +246,7 @@ impl Collector {
 
     /// Addresses of pools that a pod shows although the ledger has given them to nobody, or to another pod.
     pub fn strays(&self) -> Vec<(Ip, Key)> {
-        let (space, state) = (self.blocks.space(), self.state());
+        let (space, state) = (self.blocks.space(), self.state.lock());
         let all_held = || {
             let records = state.holders.values();
             let allocations = records.flat_map(|holder| holder.spec.allocations.values());
@@ -279,7 +280,7 @@ impl Collector {
 
     /// The node and the handle that hold an address.
     pub fn holder_of(&self, ip: Ip) -> Option<(String, String)> {
-        self.state().holders.iter().find_map(|(node, holder)| {
+        self.state.lock().holders.iter().find_map(|(node, holder)| {
             let mut all = holder.spec.allocations.iter();
             let (handle, _) = all.find(|(_, held)| held.ips.contains(&ip))?;
             Some((node.clone(), handle.clone()))
@@ -288,7 +289,7 @@ impl Collector {
 
     /// The handles on a node that are no leaks, each with the reason.
     pub fn kept(&self, node: &str) -> BTreeMap<String, String> {
-        let state = self.state();
+        let state = self.state.lock();
         let Some(holder) = state.holders.get(node) else {
             return BTreeMap::new();
         };
@@ -302,7 +303,7 @@ impl Collector {
 
     /// The nodes with addresses of which nobody tells what lives there. An address comes back only with such a node.
     pub fn silent(&self) -> Vec<String> {
-        let (state, now) = (self.state(), self.clock.monotonic());
+        let (state, now) = (self.state.lock(), self.clock.monotonic());
         let is_silent = |(name, holder): &(&String, &Arc<IPHolder>)| {
             let node = state.nodes.get(*name);
             let lists = node.is_none_or(|node| node.live.is_some() && now < node.listed + SILENCE);
@@ -315,7 +316,7 @@ impl Collector {
     /// The numbers of each pool on each node, counted anew.
     pub fn tallies(&self) -> Tallies {
         let leaks = self.leaks();
-        let state = self.state();
+        let state = self.state.lock();
         let mut all = state.reclaimed.clone();
         for holder in state.holders.values() {
             tally::count(&mut all, holder);
@@ -342,7 +343,7 @@ impl Collector {
 
     /// Whether what it has derived is what it was derived from. Only a fault of ipledger makes that untrue.
     pub fn is_consistent(&self) -> bool {
-        let state = self.state();
+        let state = self.state.lock();
         let is_known = |node: &String| state.holders.contains_key(node);
         let is_right = state.workloads.is_consistent() && state.patience.keys().all(is_known);
         drop(state);
@@ -351,17 +352,17 @@ impl Collector {
 
     /// How often that was found to be untrue. It is looked at with every look through the whole ledger.
     pub fn faults(&self) -> u64 {
-        self.state().faults
+        self.state.lock().faults
     }
 
     /// How many nodes have a record.
     pub fn records(&self) -> usize {
-        self.state().holders.len()
+        self.state.lock().holders.len()
     }
 
     /// Whether it knows of nobody.
     pub fn is_empty(&self) -> bool {
-        let state = self.state();
+        let state = self.state.lock();
         state.holders.is_empty()
             && state.nodes.is_empty()
             && state.patience.is_empty()
@@ -369,14 +370,13 @@ impl Collector {
             && state.workloads.is_empty()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// What is due for a record.
     fn look(&self, holder: &IPHolder) -> Due {
         let taken = self.blocks.space().of_holder(&holder.metadata.name).count();
-        let mut due = self.state().look(holder, taken, self.clock.monotonic());
+        let mut due = self
+            .state
+            .lock()
+            .look(holder, taken, self.clock.monotonic());
         let space = self.blocks.space();
         let mut unwanted = space.unwanted(&holder.metadata.name);
         let is_idle = |cidr| {
@@ -397,7 +397,7 @@ impl Collector {
     async fn take_turn(&self) {
         let now = self.clock.monotonic();
         let wait = {
-            let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut turn = self.turn.lock();
             let own = now.max(*turn);
             *turn = own + PACE;
             own.saturating_sub(now + AT_ONCE * PACE)
@@ -421,7 +421,7 @@ impl Collector {
     async fn collect_blocks(&self, node: &str) -> Result<(), Refused> {
         let is_left = || {
             let has_blocks = self.blocks.space().of_holder(node).next().is_some();
-            has_blocks && !self.state().nodes.contains_key(node)
+            has_blocks && !self.state.lock().nodes.contains_key(node)
         };
         if is_left() {
             self.catch_up().await?;
@@ -454,7 +454,7 @@ impl Collector {
     /// Counts what was released, and tells of it.
     fn tell(&self, holder: &IPHolder, released: &[Ip]) {
         let name = &holder.metadata.name;
-        let mut state = self.state();
+        let mut state = self.state.lock();
         for ip in released {
             tally::of(&mut state.reclaimed, holder, *ip).reclaimed += 1;
         }
@@ -503,11 +503,13 @@ impl Reconciler for Collector {
     fn observe(&self, change: &Change) -> Vec<Key> {
         self.blocks.observe(std::slice::from_ref(change));
         let space = self.blocks.space();
-        self.state().observe(change, &space, self.clock.monotonic())
+        self.state
+            .lock()
+            .observe(change, &space, self.clock.monotonic())
     }
 
     async fn reconcile(&self, key: &Key) -> Pass<Key> {
-        let holder = self.state().holders.get(&key.name).cloned();
+        let holder = self.state.lock().holders.get(&key.name).cloned();
         let (next, done) = match holder {
             None => (Next::Wait, self.collect_blocks(&key.name).await),
             Some(holder) => {
@@ -531,10 +533,10 @@ impl Reconciler for Collector {
             tracing::error!(
                 "an index of the collector is not what the ledger says; please report it"
             );
-            self.state().faults += 1;
+            self.state.lock().faults += 1;
         }
         let space = self.blocks.space();
-        self.state().keys(&space)
+        self.state.lock().keys(&space)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Which addresses are in use, and which is the first free one.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map;
+use std::collections::{BTreeMap, btree_map};
 use std::ops::Bound;
 
 use super::address::{Family, Ip};
@@ -16,8 +15,8 @@ use super::set::{RangeSet, Span};
 /// class) are no error and do not count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Occupancy {
-    v4: Runs,
-    v6: Runs,
+    /// By family.
+    runs: [Runs; 2],
     len: usize,
 }
 
@@ -28,8 +27,7 @@ impl Occupancy {
     /// Nothing in use.
     pub const fn new() -> Self {
         Self {
-            v4: Runs::new(),
-            v6: Runs::new(),
+            runs: [Runs::new(), Runs::new()],
             len: 0,
         }
     }
@@ -46,7 +44,7 @@ impl Occupancy {
     /// Marks the address as used; `false` if it was already.
     pub fn insert(&mut self, ip: Ip) -> bool {
         let number = ip.number();
-        let runs = self.runs_mut(ip.family());
+        let runs = &mut self.runs[ip.family() as usize];
         let below = run_from(runs, number);
         if below.is_some_and(|(_, end)| number <= end) {
             return false;
@@ -65,7 +63,7 @@ impl Occupancy {
     /// Marks the address as free; `false` if it was already.
     pub fn remove(&mut self, ip: Ip) -> bool {
         let number = ip.number();
-        let runs = self.runs_mut(ip.family());
+        let runs = &mut self.runs[ip.family() as usize];
         let Some((start, end)) = run_from(runs, number).filter(|(_, end)| number <= *end) else {
             return false;
         };
@@ -137,10 +135,9 @@ impl Occupancy {
             .or_else(|| self.first_free(set, family))
     }
 
-    fn first_free_at(&self, set: &RangeSet, family: Family, from: u128) -> Option<Ip> {
+    fn first_free_at(&self, set: &RangeSet, family: Family, mut from: u128) -> Option<Ip> {
         let spans = set.spans(family);
         let skipped = spans.partition_point(|span| span.last < from);
-        let mut from = from;
         let mut walk = Walk::new(self.runs(family));
         for span in spans.iter().skip(skipped) {
             let candidate = span.first.max(from);
@@ -158,17 +155,7 @@ impl Occupancy {
     }
 
     fn runs(&self, family: Family) -> &Runs {
-        match family {
-            Family::V4 => &self.v4,
-            Family::V6 => &self.v6,
-        }
-    }
-
-    fn runs_mut(&mut self, family: Family) -> &mut Runs {
-        match family {
-            Family::V4 => &mut self.v4,
-            Family::V6 => &mut self.v6,
-        }
+        &self.runs[family as usize]
     }
 }
 

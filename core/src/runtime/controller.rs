@@ -1,18 +1,20 @@
 use std::any::Any;
-use std::convert::Infallible;
-use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::{JoinError, JoinSet};
 
 use super::{Change, Clock, ControllerStats, Engine, Observer, Pass, Progress, Reconciler};
 use crate::api::Kind;
 use crate::store::{Revision, Store, StoreError};
+
+/// How long [`Controller::barrier`] waits for the watch.
+const BARRIER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How a controller works.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,8 +23,6 @@ pub struct ControllerOptions {
     pub workers: usize,
     /// How often every key gets a pass although nothing has changed: a safety net. `None`: never.
     pub resync: Option<Duration>,
-    /// How long [`Controller::barrier`] waits for the watch.
-    pub barrier_timeout: Duration,
 }
 
 impl Default for ControllerOptions {
@@ -32,49 +32,29 @@ impl Default for ControllerOptions {
             // API server takes them from 16 callers outran the binding: p99 16 s for 10,000 where it is 2 s.
             workers: 128,
             resync: Some(Duration::from_secs(600)),
-            barrier_timeout: Duration::from_secs(30),
         }
     }
 }
 
-/// Why a controller ended although nobody stopped it. Both are faults of ipledger; the process
-/// should end and be started again.
+/// Why a controller ended although nobody stopped it: a pass panicked, or a task ended. Both are faults of ipledger; the
+/// process should end and be started again.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum ControllerError {
-    /// A pass panicked.
-    #[error("controller {controller}: the pass over {key} panicked: {message}")]
-    PassPanicked {
-        /// The controller's name.
-        controller: String,
-        /// The key of the pass.
-        key: String,
-        /// What the panic said.
-        message: String,
-    },
-    /// A task of the controller ended.
-    #[error("controller {controller}: a task ended that never should: {reason}")]
-    TaskEnded {
-        /// The controller's name.
-        controller: String,
-        /// How it ended.
-        reason: String,
-    },
+#[error("controller {controller}: {reason}")]
+pub struct ControllerError {
+    controller: String,
+    reason: String,
 }
 
 impl ControllerError {
     /// A task of this controller has ended, which none does.
-    pub(super) fn task_ended(controller: &str, ended: Result<Infallible, JoinError>) -> Self {
-        let reason = match ended {
-            Ok(never) => match never {},
-            Err(error) => match error.try_into_panic() {
-                Ok(panic) => format!("it panicked: {}", message_of(&*panic)),
-                Err(cancelled) => cancelled.to_string(),
-            },
+    pub(super) fn task_ended(controller: &str, error: JoinError) -> Self {
+        let how = match error.try_into_panic() {
+            Ok(panic) => format!("it panicked: {}", message_of(&*panic)),
+            Err(cancelled) => cancelled.to_string(),
         };
-        ControllerError::TaskEnded {
+        ControllerError {
             controller: controller.to_owned(),
-            reason,
+            reason: format!("a task ended that never should: {how}"),
         }
     }
 }
@@ -163,13 +143,13 @@ impl<R: Reconciler> Controller<R> {
             if self.is_synced() {
                 next_resync = self.resync_if_due(next_resync, now);
                 while passes.len() < workers {
-                    let Some(key) = self.engine().next(now) else {
+                    let Some(key) = self.engine.lock().next(now) else {
                         break;
                     };
                     passes.spawn(Arc::clone(self).pass(key));
                 }
                 // With all workers busy, whatever becomes due has to wait for one of them anyway.
-                let due = self.engine().next_deadline();
+                let due = self.engine.lock().next_deadline();
                 let due = due.filter(|_| passes.len() < workers);
                 wake_at = due.into_iter().chain(next_resync).min();
             }
@@ -200,13 +180,14 @@ impl<R: Reconciler> Controller<R> {
     /// Books what a pass did and gives its key back.
     fn finish(&self, joined: Result<Finished<R::Key>, JoinError>) -> Result<(), ControllerError> {
         let Finished { key, result } =
-            joined.map_err(|e| ControllerError::task_ended(&self.name, Err(e)))?;
-        let pass = result.map_err(|panic| ControllerError::PassPanicked {
+            joined.map_err(|e| ControllerError::task_ended(&self.name, e))?;
+        let pass = result.map_err(|panic| ControllerError {
             controller: self.name.clone(),
-            key: key.to_string(),
-            message: message_of(&*panic),
+            reason: format!("the pass over {key} panicked: {}", message_of(&*panic)),
         })?;
-        self.engine().finish(&key, &pass, self.clock.monotonic());
+        self.engine
+            .lock()
+            .finish(&key, &pass, self.clock.monotonic());
         Ok(())
     }
 
@@ -223,7 +204,7 @@ impl<R: Reconciler> Controller<R> {
 
     /// As [`Engine::resync`].
     pub fn resync(&self) {
-        self.engine().resync();
+        self.engine.lock().resync();
         self.changed.notify_one();
     }
 
@@ -236,7 +217,7 @@ impl<R: Reconciler> Controller<R> {
     /// What the store has not delivered yet is not known here: take a [`barrier`](Self::barrier)
     /// first.
     pub fn is_idle(&self) -> bool {
-        self.is_synced() && self.engine().is_idle()
+        self.is_synced() && self.engine.lock().is_idle()
     }
 
     /// Returns when everything of the kind that was committed before the call was observed.
@@ -245,18 +226,13 @@ impl<R: Reconciler> Controller<R> {
     /// As [`Progress::barrier`].
     pub async fn barrier(&self, kind: Kind) -> Result<(), StoreError> {
         self.progress
-            .barrier(
-                &*self.store,
-                kind,
-                &*self.clock,
-                self.options.barrier_timeout,
-            )
+            .barrier(&*self.store, kind, &*self.clock, BARRIER_TIMEOUT)
             .await
     }
 
     /// What it has done and where it stands.
     pub fn stats(&self) -> ControllerStats {
-        let (synced, stats) = (self.is_synced(), self.engine().stats());
+        let (synced, stats) = (self.is_synced(), self.engine.lock().stats());
         ControllerStats {
             idle: synced && stats.idle,
             synced,
@@ -267,10 +243,6 @@ impl<R: Reconciler> Controller<R> {
     fn is_synced(&self) -> bool {
         self.progress.is_synced(self.reconciler.kinds())
     }
-
-    fn engine(&self) -> MutexGuard<'_, Engine<R>> {
-        self.engine.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl<R: Reconciler> Observer for Controller<R> {
@@ -279,11 +251,11 @@ impl<R: Reconciler> Observer for Controller<R> {
     }
 
     fn observe(&self, changes: &[Change]) {
-        self.engine().observe(changes);
+        self.engine.lock().observe(changes);
     }
 
     fn reached(&self, kind: Kind, revision: Revision) {
-        self.engine().reached(kind, revision);
+        self.engine.lock().reached(kind, revision);
         self.changed.notify_one();
     }
 }

@@ -108,22 +108,33 @@ impl<R: Reconciler> Engine<R> {
             self.stats.resync_found_work += 1;
             tracing::warn!(%key, "a resync found work: a change went unnoticed");
         }
-        let wait = self.queue.book(key, pass, self.reconciler.kinds(), now);
+        self.hold(key, &pass.wrote);
+        if !matches!(pass.next, Next::Again | Next::Failed(_)) {
+            self.queue.succeeded(key);
+        }
         match &pass.next {
-            Next::Wait | Next::After(_) | Next::Seen(_) => {}
+            Next::Wait => {}
             Next::Woken if from_resync => {}
             Next::Woken => {
                 self.to_be_woken.insert(key.clone());
             }
+            Next::After(wait) => self.queue.add_after(key, now.saturating_add(*wait)),
+            Next::Seen(revisions) => {
+                self.hold(key, revisions);
+                self.queue.add(key);
+            }
             Next::Again => {
                 self.stats.conflicts += 1;
+                let wait = self.queue.retry_soon(key, now);
                 tracing::debug!(%key, ?wait, "overtaken, again");
             }
             Next::Failed(reason) => {
                 self.stats.failures += 1;
+                let wait = self.queue.retry(key, now);
                 tracing::warn!(%key, %reason, ?wait, "a pass failed, again");
             }
         }
+        self.queue.done(key);
         for other in &pass.wake {
             if from_resync {
                 self.add_for_resync(other);
@@ -165,6 +176,13 @@ impl<R: Reconciler> Engine<R> {
             idle: self.is_idle(),
             ..self.stats
         }
+    }
+
+    /// Lets the key rest until these revisions were observed. Those of other kinds would never be.
+    fn hold(&mut self, key: &R::Key, until: &[(Kind, Revision)]) {
+        let mut until = until.to_vec();
+        until.retain(|(kind, _)| self.reconciler.kinds().contains(kind));
+        self.queue.hold(key, &until);
     }
 
     /// A change, of this revision, or another pass asks for a pass over this key.

@@ -49,15 +49,8 @@ pub struct LogEvents;
 
 impl EventSink for LogEvents {
     fn emit(&self, event: &Event) {
-        let Event {
-            about,
-            uid: _,
-            kind,
-            reason,
-            message,
-        } = event;
         // A warning to a tenant is not one to whoever runs the server.
-        let kind = kind.type_name();
-        tracing::info!(object = %about, kind, %reason, "{message}");
+        let (kind, reason) = (event.kind.type_name(), &event.reason);
+        tracing::info!(object = %event.about, kind, %reason, "{}", event.message);
     }
 }

@@ -1,8 +1,9 @@
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 
 use super::{
     Barriers, Change, Clock, EventSink, Moment, Pass, PlannedPass, Planner, Progress, Reconciler,
@@ -58,12 +59,7 @@ impl<P: Planner> Executor<P> {
 
     /// Asks the planner what it knows.
     pub fn ask<T>(&self, question: impl FnOnce(&P) -> T) -> T {
-        question(&self.planning().planner)
-    }
-
-    // A planner's view is valid after each of its methods, so a poisoned lock is usable.
-    fn planning(&self) -> MutexGuard<'_, Planning<P>> {
-        self.planning.lock().unwrap_or_else(PoisonError::into_inner)
+        question(&self.planning.lock().planner)
     }
 
     fn next(&self, pass: &mut PlannedPass) -> Request {
@@ -71,7 +67,7 @@ impl<P: Planner> Executor<P> {
             now: self.clock.now(),
             monotonic: self.clock.monotonic(),
         };
-        let mut planning = self.planning();
+        let mut planning = self.planning.lock();
         let Planning { planner, barriers } = &mut *planning;
         pass.next(planner, barriers, moment)
     }
@@ -113,7 +109,7 @@ impl<P: Planner> Reconciler for Executor<P> {
     }
 
     fn observe(&self, change: &Change) -> Vec<Key> {
-        let mut planning = self.planning();
+        let mut planning = self.planning.lock();
         planning.barriers.observe(change);
         planning.planner.observe(change)
     }
@@ -149,6 +145,6 @@ impl<P: Planner> Reconciler for Executor<P> {
     }
 
     fn all_keys(&self) -> Vec<Key> {
-        self.planning().planner.all_keys()
+        self.planning.lock().planner.all_keys()
     }
 }

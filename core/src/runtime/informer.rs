@@ -1,10 +1,11 @@
 use std::collections::BTreeMap;
-use std::future::{Future, pending};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::future::pending;
+use std::sync::{Arc, Weak};
 
 use futures::future::{BoxFuture, Shared, join_all};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use super::reflector::{Reflector, Sink};
@@ -109,7 +110,7 @@ impl Informer {
     async fn join(self: &Arc<Self>, kind: Kind) -> Arc<Watch> {
         self.watches.disown_if_ahead(kind).await;
         let watch = self.watches.of(kind);
-        let mut cache = lock(&watch.cache);
+        let mut cache = watch.cache.lock();
         self.tell(kind, &cache.mirror, &cache.mirror.replay());
         cache.informers.retain(|other| other.strong_count() > 0);
         cache.informers.push(Arc::downgrade(self));
@@ -125,7 +126,7 @@ impl Informer {
     fn tell(&self, kind: Kind, mirror: &Mirror, changes: &[Change]) {
         let each = |tell: &dyn Fn(&dyn Observer)| {
             for (observer, turn) in self.of(kind) {
-                let _turn = lock(turn);
+                let _turn = turn.lock();
                 tell(&**observer);
             }
         };
@@ -163,20 +164,20 @@ impl Watches {
     /// Keeps new informers from a cache that may be ahead of the store, whose data were set back then. Such a cache
     /// passes every barrier, and a collector would take the nodes that it lacks for deleted.
     async fn disown_if_ahead(&self, kind: Kind) {
-        let open = lock(&self.open).get(&kind).and_then(Weak::upgrade);
-        let reached = open.map(|watch| lock(&watch.cache).mirror.reached(kind));
+        let open = self.open.lock().get(&kind).and_then(Weak::upgrade);
+        let reached = open.map(|watch| watch.cache.lock().mirror.reached(kind));
         let Some(reached) = reached.filter(|reached| *reached > Revision::default()) else {
             return;
         };
         let now = self.store.list(kind, &ListOptions::paged(1)).await;
         if !now.is_ok_and(|page| page.revision >= reached) {
-            lock(&self.open).remove(&kind);
+            self.open.lock().remove(&kind);
         }
     }
 
     /// The watch of this kind, which is opened if need be.
     fn of(&self, kind: Kind) -> Arc<Watch> {
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         if let Some(watch) = open.get(&kind).and_then(Weak::upgrade) {
             return watch;
         }
@@ -192,7 +193,7 @@ impl Watches {
         task.spawn(reflector.run());
         let failed = async move {
             match task.join_next().await {
-                Some(ended) => ControllerError::task_ended("informer", ended),
+                Some(Err(error)) => ControllerError::task_ended("informer", error),
                 None => pending().await,
             }
         };
@@ -214,14 +215,11 @@ impl Cache {
 
 impl Sink for Mutex<Cache> {
     fn replace(&self, kind: Kind, listing: Listing) {
-        lock(self).update(kind, |mirror| mirror.replace(kind, listing));
+        self.lock()
+            .update(kind, |mirror| mirror.replace(kind, listing));
     }
 
     fn event(&self, kind: Kind, event: &WatchEvent) {
-        lock(self).update(kind, |mirror| mirror.apply(kind, event));
+        self.lock().update(kind, |mirror| mirror.apply(kind, event));
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

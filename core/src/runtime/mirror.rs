@@ -31,10 +31,8 @@ impl Change {
     /// change of this key says that it is gone, or that it can be read.
     pub fn unreadable(key: Key) -> Change {
         Change {
-            key,
-            before: None,
-            after: None,
             is_unreadable: true,
+            ..Change::new(key, None, None)
         }
     }
 

@@ -6,6 +6,7 @@
 //! | what does a new controller implement? | `object_planner.rs`; `planner.rs` if it needs indexes of its own |
 //! | how does it say what is to be written, and what must be read first? | `plan.rs`, `facts.rs` |
 //! | in which order does a pass read, wait and write? | `planned_pass.rs`; `executor.rs` does it on a store |
+//! | which objects refer to this one? | `index.rs` |
 //! | which object is due, and when is it tried again? | `queue.rs`, `engine.rs` |
 //! | how are changes followed? | `informer.rs`, with one watch for each kind and process |
 //! | what happens when a watch breaks? | `reflector.rs` waits and tries again; `course.rs` says whether to resume or to list again |
@@ -22,6 +23,7 @@ mod engine;
 mod events;
 mod executor;
 mod facts;
+mod index;
 mod informer;
 mod listing;
 mod metered;
@@ -47,9 +49,10 @@ pub use engine::{ControllerStats, Engine};
 pub use events::{Event, EventKind, EventSink, LogEvents};
 pub use executor::Executor;
 pub use facts::{Facts, Seen};
+pub use index::Index;
 pub use informer::{Informer, Observer, Watches};
 pub use listing::Listing;
-pub use metered::{Durations, MeteredStore, Operation, StoreStats};
+pub use metered::{Durations, MeteredStore, StoreStats};
 pub use mirror::{Change, Mirror};
 pub use object_planner::{EachObject, ObjectPlanner, View};
 pub use plan::{Need, Plan, Write};

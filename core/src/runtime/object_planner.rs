@@ -1,7 +1,6 @@
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Around, Change, Facts, Moment, Need, Plan, Planner, Seen};
+use super::{Around, Change, Facts, Index, Moment, Need, Plan, Planner, Seen};
 use crate::api::{Key, Kind, Objects, Resource, ResourceSpec, Typed};
 use crate::store::Revision;
 
@@ -77,7 +76,7 @@ pub struct EachObject<P> {
     planner: P,
     objects: Objects<Typed>,
     /// What is referred to, and by which object.
-    referrers: BTreeSet<(Key, Key)>,
+    referrers: Index<Key, Key>,
 }
 
 impl<P: ObjectPlanner> EachObject<P> {
@@ -86,7 +85,7 @@ impl<P: ObjectPlanner> EachObject<P> {
         EachObject {
             planner,
             objects: Objects::default(),
-            referrers: BTreeSet::new(),
+            referrers: Index::default(),
         }
     }
 
@@ -106,21 +105,17 @@ impl<P: ObjectPlanner> Planner for EachObject<P> {
         };
         if let Some(before) = change.before::<P::Spec>() {
             for other in self.planner.refers(&before) {
-                self.referrers.remove(&(other, key.clone()));
+                self.referrers.remove(&other, key);
             }
         }
         if let Some(after) = change.after::<P::Spec>() {
             for other in self.planner.refers(&after) {
-                self.referrers.insert((other, key.clone()));
+                self.referrers.insert(other, key.clone());
             }
         }
-        let from = (key.clone(), Key::cluster(Kind::ALL[0], ""));
-        let referrers = self.referrers.range(from..);
-        let referrers = referrers.take_while(|(other, _)| other == key);
-        let own = (key.kind == P::Spec::KIND).then(|| key.clone());
-        own.into_iter()
-            .chain(referrers.map(|(_, by)| by.clone()))
-            .collect()
+        let own = (key.kind == P::Spec::KIND).then_some(key);
+        let concerned = own.into_iter().chain(self.referrers.get(key));
+        concerned.cloned().collect()
     }
 
     fn plan(&mut self, key: &Key, facts: &Facts, moment: Moment) -> Result<Plan, Vec<Need>> {

@@ -48,10 +48,7 @@ impl Plan {
         let events = other.events.into_iter();
         self.events
             .extend(events.map(|(after, event)| (before + after, event)));
-        self.again_after = match (self.again_after, other.again_after) {
-            (Some(a), Some(b)) => Some(a.min(b)),
-            (a, b) => a.or(b),
-        };
+        self.again_after = self.again_after.into_iter().chain(other.again_after).min();
     }
 }
 

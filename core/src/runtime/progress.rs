@@ -1,7 +1,8 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::Clock;
@@ -14,14 +15,9 @@ use crate::store::{Revision, Store, StoreError};
 /// that runs it.
 #[derive(Clone, Default)]
 pub struct Progress {
-    shared: Arc<Shared>,
-}
-
-#[derive(Default)]
-struct Shared {
     /// The newest revision that was observed completely; no entry before the first listing.
-    reached: Mutex<BTreeMap<Kind, Revision>>,
-    moved: Notify,
+    reached: Arc<Mutex<BTreeMap<Kind, Revision>>>,
+    moved: Arc<Notify>,
 }
 
 impl Progress {
@@ -32,17 +28,16 @@ impl Progress {
 
     /// The revision up to which the kind was observed; `None` before its first listing.
     pub fn reached(&self, kind: Kind) -> Option<Revision> {
-        self.lock().get(&kind).copied()
+        self.reached.lock().get(&kind).copied()
     }
 
     /// Everything of the kind up to this revision has been observed. Never goes back.
     pub fn advance(&self, kind: Kind, revision: Revision) {
-        {
-            let mut reached = self.lock();
-            let held = reached.entry(kind).or_insert(revision);
-            *held = revision.max(*held);
-        }
-        self.shared.moved.notify_waiters();
+        let mut reached = self.reached.lock();
+        let held = reached.entry(kind).or_insert(revision);
+        *held = revision.max(*held);
+        drop(reached);
+        self.moved.notify_waiters();
     }
 
     /// Returns when the kind was observed up to this revision.
@@ -56,8 +51,7 @@ impl Progress {
         clock: &dyn Clock,
         timeout: Duration,
     ) -> Result<(), StoreError> {
-        let there =
-            |reached: &BTreeMap<Kind, Revision>| reached.get(&kind).is_some_and(|r| *r >= revision);
+        let there = || self.reached(kind) >= Some(revision);
         within(clock, timeout, self.until(there))
             .await
             .ok_or_else(|| {
@@ -100,31 +94,23 @@ impl Progress {
 
     /// Returns when each of these kinds has been listed once.
     pub(super) async fn synced(&self, kinds: &[Kind]) {
-        self.until(|reached| kinds.iter().all(|k| reached.contains_key(k)))
-            .await;
+        self.until(|| self.is_synced(kinds)).await;
     }
 
     /// Whether each of these kinds has been listed once.
     pub(crate) fn is_synced(&self, kinds: &[Kind]) -> bool {
-        let reached = self.lock();
+        let reached = self.reached.lock();
         kinds.iter().all(|k| reached.contains_key(k))
     }
 
-    async fn until(&self, there: impl Fn(&BTreeMap<Kind, Revision>) -> bool) {
+    async fn until(&self, there: impl Fn() -> bool) {
         loop {
             // Made before looking: it hears from now on, also before it is awaited.
-            let moved = self.shared.moved.notified();
-            if there(&self.lock()) {
+            let moved = self.moved.notified();
+            if there() {
                 return;
             }
             moved.await;
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Kind, Revision>> {
-        self.shared
-            .reached
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 }

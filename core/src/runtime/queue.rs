@@ -2,7 +2,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::timing::backoff;
-use super::{Next, Pass};
 use crate::api::Kind;
 use crate::store::Revision;
 
@@ -200,46 +199,6 @@ impl<K: Ord + Clone> WorkQueue<K> {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// Books the end of a pass over a key that was handed out, and gives the key back: it rests
-    /// until all that it wrote of these kinds was seen, and is wanted again as the pass says.
-    /// Returns the wait before a repetition.
-    pub fn book(
-        &mut self,
-        key: &K,
-        pass: &Pass<K>,
-        kinds: &[Kind],
-        now: Duration,
-    ) -> Option<Duration> {
-        // What is not observed will never be seen to arrive.
-        let observed = |revisions: &[(Kind, Revision)]| -> Vec<(Kind, Revision)> {
-            let mut observed = revisions.to_vec();
-            observed.retain(|(kind, _)| kinds.contains(kind));
-            observed
-        };
-        self.hold(key, &observed(&pass.wrote));
-        let wait = match &pass.next {
-            Next::Wait | Next::Woken => {
-                self.succeeded(key);
-                None
-            }
-            Next::After(wait) => {
-                self.succeeded(key);
-                self.add_after(key, now.saturating_add(*wait));
-                None
-            }
-            Next::Seen(revisions) => {
-                self.succeeded(key);
-                self.hold(key, &observed(revisions));
-                self.add(key);
-                None
-            }
-            Next::Again => Some(self.retry_soon(key, now)),
-            Next::Failed(_) => Some(self.retry(key, now)),
-        };
-        self.done(key);
-        wait
-    }
-
     /// Gives back a key that was handed out.
     pub fn done(&mut self, key: &K) {
         self.change(key, |entry| entry.in_work = false);
@@ -291,11 +250,5 @@ impl<K: Ord + Clone> WorkQueue<K> {
             self.entries.insert(key.clone(), entry);
         }
         result
-    }
-}
-
-impl<K: Ord + Clone> Default for WorkQueue<K> {
-    fn default() -> WorkQueue<K> {
-        WorkQueue::new()
     }
 }

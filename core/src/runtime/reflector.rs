@@ -1,5 +1,4 @@
 use std::convert::Infallible;
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -35,13 +34,6 @@ pub(super) struct Reflector<S> {
     pub(super) sink: Arc<S>,
 }
 
-/// How a stream has ended.
-struct Ended {
-    /// Whether it was of use, so that nothing speaks against the next one.
-    progress: bool,
-    cause: Result<(), StoreError>,
-}
-
 impl<S: Sink> Reflector<S> {
     /// Runs until it is dropped.
     pub(super) async fn run(self) -> Infallible {
@@ -74,12 +66,15 @@ impl<S: Sink> Reflector<S> {
                     }
                 }
                 Ask::Watch(options) => {
-                    let ended = self.follow(&options, &mut course).await;
-                    if ended.progress {
+                    let (opened, before) = (self.clock.monotonic(), course.newest());
+                    let ended = self.pass_on(&options, &mut course).await;
+                    let age = self.clock.monotonic().saturating_sub(opened);
+                    let was_useful = course.newest() > before || age >= BACKOFF_CAP;
+                    if was_useful {
                         failures = 0;
                     }
-                    match ended.cause {
-                        Ok(()) if ended.progress => continue,
+                    match ended {
+                        Ok(()) if was_useful => continue,
                         Ok(()) => {}
                         Err(error) => {
                             tracing::warn!(%kind, %error, "the watch broke; it is resumed, or all is listed again");
@@ -93,16 +88,6 @@ impl<S: Sink> Reflector<S> {
     }
 
     /// Passes on what a stream delivers until it ends or falls silent.
-    async fn follow(&self, options: &WatchOptions, course: &mut Course) -> Ended {
-        let (opened, before) = (self.clock.monotonic(), course.newest());
-        let cause = self.pass_on(options, course).await;
-        let age = self.clock.monotonic().saturating_sub(opened);
-        Ended {
-            progress: course.newest() > before || age >= BACKOFF_CAP,
-            cause,
-        }
-    }
-
     async fn pass_on(&self, options: &WatchOptions, course: &mut Course) -> Result<(), StoreError> {
         let watch = self.store.watch(self.kind, options);
         let mut stream = bounded(&*self.clock, "watch", self.kind, watch).await?;

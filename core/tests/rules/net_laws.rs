@@ -217,7 +217,7 @@ proptest! {
             } else {
                 prop_assert_eq!(used.remove(ip), plain.remove(&ip));
             }
-            prop_assert_eq!(used.is_empty(), plain.is_empty());
+            prop_assert_eq!(used.len(), plain.len());
         }
         for family in Family::ALL {
             let wanted = of_family(&model(&set), family);

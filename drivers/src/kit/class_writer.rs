@@ -1,9 +1,8 @@
 //! Writes the status of classes: only if it changes, at most once a second a class, ever more rarely while
 //! that fails, and without harm on servers that do not keep it.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use ipledger_core::api::{IPAddressClass, IPAddressClassStatus, Key, Timestamp};
@@ -36,12 +35,16 @@ impl Writer {
         report: impl FnOnce(Timestamp) -> Option<(Arc<IPAddressClass>, IPAddressClassStatus)> + Send,
     ) -> Pass<Key> {
         let now = self.clock.monotonic();
-        let left = self.pauses().get(name).map(|p| p.until.saturating_sub(now));
+        let left = self
+            .pauses
+            .lock()
+            .get(name)
+            .map(|p| p.until.saturating_sub(now));
         if let Some(left) = left.filter(|left| !left.is_zero()) {
             return ending(Next::After(left));
         }
         let Some((seen, status)) = report(self.clock.now()) else {
-            self.pauses().remove(name);
+            self.pauses.lock().remove(name);
             return Pass::settled();
         };
         if seen.status.as_ref() == Some(&status) {
@@ -113,11 +116,8 @@ impl Writer {
         failure: Option<(String, Duration)>,
     ) -> Option<Pause> {
         let until = self.clock.monotonic().saturating_add(pace);
-        self.pauses()
+        self.pauses
+            .lock()
             .insert(name.to_owned(), Pause { until, failure })
-    }
-
-    fn pauses(&self) -> MutexGuard<'_, BTreeMap<String, Pause>> {
-        self.pauses.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

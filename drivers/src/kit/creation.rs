@@ -31,13 +31,11 @@ impl Driver {
         source: &AddressSource,
         rest: Duration,
     ) -> IPAddress {
-        let mut address = IPAddress::default();
-        address.metadata.name = ip.object_name();
+        let mut address = IPAddress::named("", &ip.object_name());
         address.metadata.add_finalizer(self.finalizer);
         if !rest.is_zero() {
             let rest = humantime::format_duration(rest).to_string();
-            let annotations = &mut address.metadata.annotations;
-            annotations.insert(REUSE_AFTER.to_owned(), rest);
+            address.metadata.annotate(REUSE_AFTER, rest);
         }
         address.spec.address = ip.to_string();
         address.spec.class_name = class.metadata.name.clone();

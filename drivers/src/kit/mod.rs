@@ -21,17 +21,18 @@ mod surplus;
 mod teardown;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
 
 use ipledger_core::api::{Key, Kind, Resource, ResourceSpec};
 use ipledger_core::runtime::{Clock, Next, Pass};
 use ipledger_core::store::{Part, Revision, Store, StoreError};
+use parking_lot::Mutex;
 
 pub use claims::{Want, covered};
 pub use creation::Creation;
 pub use ipledger_core::api::names::REUSE_AFTER;
-pub(crate) use surplus::{is_parked, is_released};
+pub(crate) use surplus::is_parked;
 pub use teardown::{COOLING_DOWN, IN_USE, REUSABLE_AT, Rest, still_used};
 
 /// A driver, as the ledger knows it.

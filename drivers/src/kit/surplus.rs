@@ -5,19 +5,13 @@
 //! as the claim lives.
 
 use ipledger_core::api::{
-    AddressPhase, ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, Key, ObjectMeta, names,
+    ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, Key, ObjectMeta, names,
 };
-use ipledger_core::binding::is_half;
+use ipledger_core::binding::{is_given_up, is_half};
 use ipledger_core::runtime::Pass;
 use ipledger_core::store::{Deletion, Part, Preconditions, ReadAt, StoreError, StoreExt};
 
 use super::{Driver, REUSE_AFTER, Writer, covered, failed, written};
-
-/// Whether the binding core has found the claim of the address gone.
-pub(crate) fn is_released(address: &IPAddress) -> bool {
-    address.phase() == Some(AddressPhase::Released)
-        || address.says(names::condition::RECLAIMED, ConditionStatus::True)
-}
 
 /// Whether the binding core keeps the address aside, because the claim that it names has another one.
 pub(crate) fn is_parked(address: &IPAddress) -> bool {
@@ -30,7 +24,7 @@ impl Driver {
     /// Whether this driver has made the address and the binding core has parked it.
     pub fn is_surplus(&self, address: &IPAddress) -> bool {
         is_parked(address)
-            && !is_released(address)
+            && !is_given_up(address)
             && !address.metadata.is_deleting()
             && !address.is_associated()
             && address.metadata.has_finalizer(self.finalizer)

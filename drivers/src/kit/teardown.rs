@@ -1,6 +1,5 @@
 //! When an address that is marked for deletion lets its IP go (rules cool-down, one-teardown).
 
-use std::future::Future;
 use std::time::Duration;
 
 use ipledger_core::api::{IPAddress, Key, ObjectMeta, Timestamp, Verdict, find_condition, names};
@@ -18,7 +17,7 @@ pub const REUSABLE_AT: &str = "range.drivers.local.sdn.cozystack.io/reusable-at"
 /// Condition of an address: it is released and rests before its IP is handed out again (rule cool-down).
 pub const COOLING_DOWN: &str = "CoolingDown";
 /// Condition of an address: it is released, and a workload still has it.
-pub const IN_USE: &str = "InUse";
+pub const IN_USE: &str = names::condition::IN_USE;
 
 /// How long an address keeps its driver's finalizer after it is released (rule cool-down).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,8 +84,7 @@ impl Driver {
             None if rest.is_zero() => Teardown::LetGo,
             None => {
                 let mut next = address.clone();
-                let end = (REUSABLE_AT.to_owned(), latest.to_string());
-                next.metadata.annotations.extend([end]);
+                next.metadata.annotate(REUSABLE_AT, latest.to_string());
                 Teardown::WriteEnd(Box::new(next))
             }
             Some(until) if until <= now => Teardown::LetGo,

@@ -5,14 +5,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use ipledger_core::api::{Key, Kind, Resource, ResourceSpec, Verdict, names, set_condition};
 use ipledger_core::runtime::{Change, Clock, EventSink, Next, Pass, Progress, Reconciler};
 use ipledger_core::store::{Part, Revision, Store, StoreError};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::allocation::Doubt;
 use super::attachment::Attempt;
@@ -143,7 +144,7 @@ impl ProviderDriver {
     }
 
     pub(super) fn view(&self) -> MutexGuard<'_, View> {
-        self.view.lock().unwrap_or_else(PoisonError::into_inner)
+        self.view.lock()
     }
 
     /// Returns when the view of a kind is as new as the store is now.

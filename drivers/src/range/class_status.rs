@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use ipledger_core::api::{
-    FamilyCapacity, IPAddressClass, IPAddressClassStatus, Timestamp, Verdict, names,
-    remove_condition, set_condition,
+    FamilyCapacity, IPAddressClass, IPAddressClassStatus, Timestamp, Verdict, names, set_condition,
 };
 use ipledger_core::net::Family;
 
@@ -44,11 +43,8 @@ impl ClassReport {
     ) {
         let outside: Vec<(&String, Family)> = outside.collect();
         self.outside = outside.len();
-        self.outside_names = outside
-            .iter()
-            .take(NAMED)
-            .map(|(name, _)| (*name).clone())
-            .collect();
+        let names = outside.iter().map(|(name, _)| *name);
+        self.outside_names = names.take(NAMED).cloned().collect();
         let usable = &parameters.usable;
         for family in Family::ALL {
             let total = usable.size(family);
@@ -112,12 +108,7 @@ impl ClassReport {
         ];
         let generation = self.object.metadata.generation;
         for (type_, verdict) in verdicts {
-            match verdict {
-                Some(verdict) => {
-                    set_condition(&mut status.conditions, type_, verdict, generation, now);
-                }
-                None => remove_condition(&mut status.conditions, type_),
-            }
+            set_condition(&mut status.conditions, type_, verdict, generation, now);
         }
         status
     }

@@ -1,12 +1,13 @@
 //! Carries the ledger's decisions out on a store.
 
 use std::future::ready;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use ipledger_core::api::{FamilyCapacity, IPAddress, IPAddressClaim, Key, Kind};
 use ipledger_core::runtime::{Change, Clock, Next, Pass, Reconciler};
 use ipledger_core::store::{ErrorClass, Store};
+use parking_lot::Mutex;
 
 use super::DRIVER;
 use super::decide::Decision;
@@ -33,19 +34,14 @@ impl RangeDriver {
     /// What each class of this driver has, by name and family, as it stands now (rule capacity-is-published). A class
     /// whose parameters cannot be used has no families.
     pub fn capacity(&self) -> Vec<(String, Vec<FamilyCapacity>)> {
-        let ledger = self.ledger();
+        let ledger = self.ledger.lock();
         let classes = ledger.class_names();
         let of = |name: &String| Some((name.clone(), ledger.report(name)?.capacity));
         classes.filter_map(of).collect()
     }
 
-    fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     async fn claim_pass(&self, key: &Key) -> Pass<Key> {
-        let begun = self.ledger().begin(key);
-        let Some(begun) = begun else {
+        let Some(begun) = self.ledger.lock().begin(key) else {
             return Pass::settled();
         };
         let claim = begun.claim;
@@ -74,7 +70,7 @@ impl RangeDriver {
         let mut wrote = Vec::new();
         for address in &addresses {
             let Some(ip) = address.ip() else { continue };
-            let attempt = self.ledger().attempt(claim, ip);
+            let attempt = self.ledger.lock().attempt(claim, ip);
             if attempt == Attempt::Void {
                 // The view has moved under the pass.
                 break;
@@ -87,7 +83,7 @@ impl RangeDriver {
                 Creation::Taken => self.writer.refresh(claim).await,
                 Creation::Failed(error) if attempt == Attempt::First => {
                     let is_refused = error.class() == ErrorClass::Permanent;
-                    let helped = self.ledger().give_back(&key, ip, is_refused);
+                    let helped = self.ledger.lock().give_back(&key, ip, is_refused);
                     let mut pass = ending(Next::Failed(error.to_string()));
                     pass.wake.extend(helped);
                     pass
@@ -110,7 +106,7 @@ impl RangeDriver {
     }
 
     async fn address_pass(&self, name: &str) -> Pass<Key> {
-        let address = self.ledger().address(name);
+        let address = self.ledger.lock().address(name);
         match address {
             Some(address) if is_free(&address) => self.writer.delete(&address).await,
             Some(address) => self.writer.address_pass(&address, ready(Ok(()))).await,
@@ -120,7 +116,7 @@ impl RangeDriver {
 
     async fn class_pass(&self, name: &str) -> Pass<Key> {
         let report = |now| {
-            let report = self.ledger().report(name)?;
+            let report = self.ledger.lock().report(name)?;
             let status = report.status(now);
             Some((report.object, status))
         };
@@ -137,11 +133,11 @@ impl Reconciler for RangeDriver {
     }
 
     fn observe(&self, change: &Change) -> Vec<Key> {
-        self.ledger().observe(change).into_iter().collect()
+        self.ledger.lock().observe(change).into_iter().collect()
     }
 
     async fn reconcile(&self, key: &Key) -> Pass<Key> {
-        let woken = self.ledger().start();
+        let woken = self.ledger.lock().start();
         let mut pass = match key.kind {
             Kind::IPAddressClaim => self.claim_pass(key).await,
             Kind::IPAddressClass => self.class_pass(&key.name).await,
@@ -154,6 +150,6 @@ impl Reconciler for RangeDriver {
     }
 
     fn all_keys(&self) -> Vec<Key> {
-        self.ledger().keys()
+        self.ledger.lock().keys()
     }
 }

@@ -1,9 +1,10 @@
 //! Why an IP that has an address object serves no claim: pure.
 
 use ipledger_core::api::IPAddress;
+use ipledger_core::binding::is_given_up;
 
 use super::{DRIVER, REUSABLE_AT};
-use crate::kit::{is_parked, is_released};
+use crate::kit::{is_parked, still_used};
 
 /// Why an address serves no claim. The status of a class has a number for each reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,16 +24,13 @@ impl Idle {
     pub fn of(address: &IPAddress) -> Option<Idle> {
         if address.metadata.is_deleting() {
             let rests = address.metadata.annotation(REUSABLE_AT).is_some();
-            return match (
-                DRIVER.is_leaving(address),
-                crate::kit::still_used(address).is_some(),
-            ) {
+            return match (DRIVER.is_leaving(address), still_used(address).is_some()) {
                 (true, true) => Some(Idle::InUse),
                 (true, false) if rests => Some(Idle::Cooling),
                 _ => None,
             };
         }
-        let is_released = is_released(address);
+        let is_released = is_given_up(address);
         let is_held = address.spec.claim_ref.is_some() && !is_released;
         let is_used = address.is_associated() || !address.spec.in_use_by.is_empty();
         if is_used && !is_held {

@@ -9,10 +9,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ipledger_core::allot::{Allotment, Ask, Families, Supply};
+use ipledger_core::allot::{Allotment, Ask, Families, Supply, age};
 use ipledger_core::api::{IPAddress, IPAddressClaim, IPAddressClass, Key, Kind};
 use ipledger_core::net::{Family, Ip};
-use ipledger_core::runtime::Change;
+use ipledger_core::runtime::{Change, Index};
 
 use super::DRIVER;
 use super::class_status::ClassReport;
@@ -35,7 +35,7 @@ pub(super) struct Ledger {
     /// Claims that concern this driver, or would if their class were one of its own.
     claims: BTreeMap<Key, Claim>,
     /// Claims that miss an address, by the class that they ask, whether or not it is one of ours.
-    asking: BTreeMap<String, BTreeSet<Key>>,
+    asking: Index<String, Key>,
     /// IPs that the store refused to create: they are kept for nobody.
     refused: BTreeSet<Ip>,
 }
@@ -95,10 +95,9 @@ impl Ledger {
 
     /// Gives out what is free once every kind has been seen. Without effect after the first time.
     pub(super) fn start(&mut self) -> BTreeSet<Key> {
-        if self.started {
+        if std::mem::replace(&mut self.started, true) {
             return BTreeSet::new();
         }
-        self.started = true;
         self.hand_out()
     }
 
@@ -147,7 +146,7 @@ impl Ledger {
         if !is_edited {
             return BTreeSet::new();
         }
-        let asking = self.asking.get(name).cloned().unwrap_or_default();
+        let asking: BTreeSet<Key> = self.asking.get(name).cloned().collect();
         for key in &asking {
             if self.unsent(key).any(|ip| !self.stock.lists(name, ip)) {
                 self.allotment.ask(key, None, &mut self.stock);
@@ -200,20 +199,16 @@ impl Ledger {
         touched
     }
 
-    /// An object stands on this IP now. Returns the claims that have to ask again because the IP was
-    /// meant for another claim.
-    fn taken(&mut self, ip: Ip, by: Option<&IPAddress>) -> BTreeSet<Key> {
-        let Some(keeper) = self.allotment.keeper(ip).cloned() else {
-            return BTreeSet::new();
-        };
-        let Some(claim) = self.claims.get(&keeper) else {
-            return BTreeSet::new();
-        };
+    /// An object stands on this IP now. Returns the claim that has to ask again because the IP was meant for it and
+    /// went to another.
+    fn taken(&mut self, ip: Ip, by: Option<&IPAddress>) -> Option<Key> {
+        let keeper = self.allotment.keeper(ip)?.clone();
+        let claim = self.claims.get(&keeper)?;
         if by.is_some_and(|by| covered(&claim.object, by).is_some()) {
-            return BTreeSet::new();
+            return None;
         }
         self.allotment.taken(ip, None, &mut self.stock);
-        BTreeSet::from([keeper])
+        Some(keeper)
     }
 
     fn observe_claim(
@@ -223,30 +218,15 @@ impl Ledger {
         woken: &mut BTreeSet<Key>,
     ) {
         // It may be served by now, so that what it has besides can be taken back.
-        let surplus = self
-            .stock
-            .holdings
-            .of_claim(key)
-            .filter(|a| DRIVER.is_surplus(a));
-        let surplus = surplus.map(IPAddress::key);
-        woken.extend(surplus);
+        let held = self.stock.holdings.of_claim(key);
+        woken.extend(held.filter(|a| DRIVER.is_surplus(a)).map(IPAddress::key));
         let new = new.filter(|claim| DRIVER.is_concerned(claim));
-        match self.claims.get_mut(key) {
-            Some(claim) if new.is_some_and(|new| claim.object.uid() == new.uid()) => {
-                if let Some(new) = new {
-                    claim.object = new.clone();
-                }
-            }
-            _ => {
-                self.forget(key);
-                let Some(new) = new else { return };
-                let claim = Claim {
-                    object: new.clone(),
-                    ..Claim::default()
-                };
-                self.claims.insert(key.clone(), claim);
-            }
+        let known = self.claims.get(key).map(|claim| claim.object.uid());
+        if new.is_none_or(|new| known != Some(new.uid())) {
+            self.forget(key);
         }
+        let Some(new) = new else { return };
+        self.claims.entry(key.clone()).or_default().object = new.clone();
         woken.insert(key.clone());
         self.ask(key);
     }
@@ -256,16 +236,7 @@ impl Ledger {
         self.allotment.ask(key, None, &mut self.stock);
         self.forgive();
         if let Some(want) = self.claims.remove(key).and_then(|claim| claim.wants) {
-            self.no_longer_asks(key, &want.class);
-        }
-    }
-
-    fn no_longer_asks(&mut self, key: &Key, class: &str) {
-        if let Some(keys) = self.asking.get_mut(class) {
-            keys.remove(key);
-            if keys.is_empty() {
-                self.asking.remove(class);
-            }
+            self.asking.remove(&want.class, key);
         }
     }
 
@@ -296,21 +267,17 @@ impl Ledger {
             class: want.class.clone(),
             families,
             exact: want.exact,
-            age: (
-                claim.object.metadata.creation_timestamp.unwrap_or_default(),
-                claim.object.uid().to_owned(),
-            ),
+            age: age(&claim.object),
             takes_halves: false,
             holds: claim.sent.clone(),
         });
         let old = std::mem::replace(&mut claim.wants, wants.clone());
         self.allotment.ask(key, ask, &mut self.stock);
         if let Some(old) = old {
-            self.no_longer_asks(key, &old.class);
+            self.asking.remove(&old.class, key);
         }
         if let Some(want) = wants {
-            let asking = self.asking.entry(want.class).or_default();
-            asking.insert(key.clone());
+            self.asking.insert(want.class, key.clone());
         }
     }
 

@@ -306,7 +306,7 @@ mod tests {
             let message = message(value);
             assert!(message.contains(phrase), "{phrase}: {message}");
         }
-        assert_eq!(Parameters::parse(None), Err(String::NotAnObject));
+        assert!(Parameters::parse(None).is_err_and(|e| e.contains("has no parameters object")));
     }
 
     #[test]

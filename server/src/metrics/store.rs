@@ -11,14 +11,12 @@ pub(super) fn series(text: &mut String, stats: &StoreStats) {
     let help = "Requests to the store by their answer: ok, an error, or cancelled";
     head(text, name, "counter", help);
     for ((operation, answer), count) in &stats.requests {
-        let operation = operation.name();
         let labels = format!("operation=\"{operation}\",answer=\"{answer}\"");
         let _ = writeln!(text, "{name}{{{labels}}} {count}");
     }
     let name = "ipledger_store_request_duration_seconds";
     head(text, name, "histogram", "Time until the store answered");
     for (operation, durations) in &stats.durations {
-        let operation = operation.name();
         let mut within = 0;
         for (bucket, bound) in durations.buckets.iter().zip(bounds()) {
             within += bucket;

@@ -55,8 +55,8 @@ pub const BUGS: &[Bug] = &[
         caught_by: "",
         places: &[place(
             "core/src/binding/counts.rs",
-            "!on_record && !is_proven(&reported.name) { return",
-            "!is_proven(&reported.name)",
+            "!on_record && !view.is_proven(&reported.name) { return",
+            "!view.is_proven(&reported.name)",
             "false",
         )],
     },
@@ -177,7 +177,7 @@ pub const BUGS: &[Bug] = &[
         places: &[place(
             "core/src/binding/claim.rs",
             "",
-            "address .metadata .annotations .insert(names::BOUND_BY_CORE.to_owned(), uid.to_owned());",
+            "address.metadata.annotate(names::BOUND_BY_CORE, uid);",
             "address.metadata.annotations.remove(names::BOUND_BY_CORE);",
         )],
     },
@@ -188,7 +188,7 @@ pub const BUGS: &[Bug] = &[
         places: &[place(
             "core/src/binding/surplus.rs",
             "",
-            "match why { PassedOver::Other(name) if !is_read(name) => Err(vec![ Need::Read(Key::address(name)), Need::Read(claim.key()), ]), _ if !view.claim.proven => Err(vec![Need::Read(claim.key())]), _ => Ok(()), }",
+            "match why { PassedOver::Other(name) if !view.is_proven(name) => Err(vec![ Need::Read(Key::address(name)), Need::Read(claim.key()), ]), _ if !view.claim.proven => Err(vec![Need::Read(claim.key())]), _ => Ok(()), }",
             "Ok(())",
         )],
     },
@@ -341,9 +341,9 @@ pub const BUGS: &[Bug] = &[
         caught_by: "",
         places: &[place(
             "core/src/binding/claim.rs",
-            "Some(ClaimPhase::Lost) => Ok(Stamp::Remove)",
-            "Stamp::Remove",
-            "Stamp::Keep",
+            "Some(ClaimPhase::Lost) => Ok(None)",
+            "None",
+            "kept",
         )],
     },
     Bug {
@@ -353,8 +353,8 @@ pub const BUGS: &[Bug] = &[
         places: &[place(
             "core/src/binding/claim.rs",
             "",
-            "match recorded_driver(&desired.conditions) { Some(driver) if claim.stamp().is_none() => Stamp::Write(driver.to_owned()), _ => Stamp::Keep, }",
-            "driver_of(view.stamp_class.as_ref())",
+            "kept.or(recorded_driver(&desired.conditions))",
+            "view.stamp_class.as_ref().map(|class| class.spec.provisioner.as_str()).or(kept)",
         )],
     },
     Bug {

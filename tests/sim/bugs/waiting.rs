@@ -47,8 +47,8 @@ pub const BUGS: &[Bug] = &[
             place(
                 "core/src/allot/line.rs",
                 "",
-                "self.halves.get(&(Half::Lacked, family))?.first()",
-                "self.halves.get(&(Half::Lacked, family))?.last()",
+                "self.halves.get(&(Half::Lacked, family)).next()",
+                "self.halves.get(&(Half::Lacked, family)).next_back()",
             ),
         ],
     },

@@ -91,6 +91,13 @@ impl ClaimRef {
     }
 }
 
+/// `namespace/name`.
+impl std::fmt::Display for ClaimRef {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}/{}", self.namespace, self.name)
+    }
+}
+
 /// A union: exactly one member is set.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -261,9 +268,7 @@ impl IPAddress {
 
     /// Whether it is announced for a workload.
     pub fn is_associated(&self) -> bool {
-        self.status
-            .as_ref()
-            .is_some_and(|s| s.associated_to.is_some())
+        self.status.iter().any(|s| s.associated_to.is_some())
     }
 
     /// Whether a driver sees it on some machine, which need not be a workload of the ledger (rule used-is-not-free).

@@ -242,6 +242,12 @@ impl IPAddressClaim {
         held.map(|held| held.address.as_str()).collect()
     }
 
+    /// The addresses that the status names: first those held, then those lost.
+    pub fn reported(&self) -> impl Iterator<Item = &ClaimedAddress> {
+        let status = self.status.iter();
+        status.flat_map(|s| s.addresses.iter().chain(&s.lost_addresses))
+    }
+
     /// The conditions; empty without a status.
     pub fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map_or(&[], |s| &s.conditions)

@@ -2,6 +2,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::api::meta::is_zero;
 use crate::api::schema::{rule, rule_at};
 use crate::api::{Column, Condition, Definition, Extra, Kind, Object, Resource, ResourceSpec};
 use crate::net::{Family, Ip, IpRange};
@@ -81,10 +82,6 @@ pub enum PoolMode {
     Automatic,
     /// Only those who name it.
     Manual,
-}
-
-fn is_zero(n: &u64) -> bool {
-    *n == 0
 }
 
 /// Larger blocks have more addresses than a node could ever record.

@@ -1,15 +1,14 @@
-use std::collections::BTreeSet;
-
-use crate::api::{ClaimPhase, IPAddressClaim, Key, Kind, names};
+use crate::api::{ClaimPhase, IPAddressClaim, Key, names};
+use crate::runtime::Index;
 
 /// Which claims have something to say about a class or about one address, so that they are reconciled
 /// when that changes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Concerned {
     /// By class; the empty name stands for the default.
-    by_class: BTreeSet<(String, Key)>,
-    /// By the address object in `spec.addressName`.
-    by_address: BTreeSet<(String, Key)>,
+    pub(super) by_class: Index<String, Key>,
+    /// Claims that are not bound, by the address object in `spec.addressName`.
+    pub(super) by_address: Index<String, Key>,
 }
 
 impl Concerned {
@@ -22,37 +21,20 @@ impl Concerned {
     ) {
         if let Some(claim) = old {
             if let Some(class) = class_of(claim) {
-                self.by_class.remove(&(class.to_owned(), key.clone()));
+                self.by_class.remove(&class.to_owned(), key);
             }
-            let name = claim.spec.address_name.clone();
-            self.by_address.remove(&(name, key.clone()));
+            self.by_address.remove(&claim.spec.address_name, key);
         }
         if let Some(claim) = new {
             if let Some(class) = class_of(claim) {
-                self.by_class.insert((class.to_owned(), key.clone()));
+                self.by_class.insert(class.to_owned(), key.clone());
             }
             if !claim.spec.address_name.is_empty() && is_open(claim) {
                 let name = claim.spec.address_name.clone();
-                self.by_address.insert((name, key.clone()));
+                self.by_address.insert(name, key.clone());
             }
         }
     }
-
-    /// The claims that a change of this class concerns; the empty name stands for the default.
-    pub(super) fn with_class(&self, class: &str) -> Vec<Key> {
-        keys_of(&self.by_class, class)
-    }
-
-    /// The claims that name this address object and are not bound.
-    pub(super) fn with_address(&self, address: &str) -> Vec<Key> {
-        keys_of(&self.by_address, address)
-    }
-}
-
-fn keys_of(index: &BTreeSet<(String, Key)>, name: &str) -> Vec<Key> {
-    let from = (name.to_owned(), Key::cluster(Kind::ALL[0], ""));
-    let range = index.range(from..).take_while(|(n, _)| n == name);
-    range.map(|(_, key)| key.clone()).collect()
 }
 
 /// Whether the claim may still be matched.

@@ -10,9 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::held::is_settled;
-use super::held::will_be_free;
-use super::{AddressView, ClaimView, ClassLookup, ask, is_valid, resolve};
+use super::held::{is_settled, names_claim, will_be_free};
+use super::{AddressView, ClaimView, ask, is_valid, resolve};
 use crate::allot::Allotment;
 use crate::api::{
     IPAddress, IPAddressClaim, IPAddressClaimStatus, IPAddressClass, Key, Kind, Objects,
@@ -28,7 +27,7 @@ use free::Free;
 #[derive(Default)]
 pub struct Cache {
     classes: BTreeMap<String, Arc<IPAddressClass>>,
-    defaults: BTreeSet<String>,
+    defaults: BTreeMap<String, Arc<IPAddressClass>>,
     addresses: Objects<Arc<IPAddress>>,
     claims: Objects<Arc<IPAddressClaim>>,
     /// Claim, uid in the claimRef (may be empty), address name.
@@ -93,20 +92,19 @@ impl Cache {
         };
         let is_default =
             |c: &Option<Arc<IPAddressClass>>| c.as_ref().is_some_and(|c| c.is_default());
-        if is_default(new) {
-            self.defaults.insert(key.name.clone());
-        } else {
-            self.defaults.remove(&key.name);
-        }
+        match new.clone().filter(|class| class.is_default()) {
+            Some(class) => self.defaults.insert(key.name.clone(), class),
+            None => self.defaults.remove(&key.name),
+        };
         let driver =
             |c: &Option<Arc<IPAddressClass>>| c.as_ref().map(|c| c.spec.provisioner.clone());
         // What the driver reports in the status concerns no claim.
         let mut keys = Vec::new();
         if driver(old) != driver(new) {
-            keys.extend(self.concerned.with_class(&key.name));
+            keys.extend(self.concerned.by_class.get(&key.name).cloned());
         }
         if is_default(old) != is_default(new) || (is_default(new) && driver(old) != driver(new)) {
-            keys.extend(self.concerned.with_class(""));
+            keys.extend(self.concerned.by_class.get("").cloned());
         }
         keys.iter().for_each(|key| self.ask(key, &Facts::default()));
         keys
@@ -136,14 +134,13 @@ impl Cache {
                 self.by_claim.remove(&entry);
             }
         }
-        match new {
-            Some(address) if !is_settled(address) => works.push(key.clone()),
-            // Free addresses may be many, and their passes would do nothing.
-            _ => {
-                self.orphans.remove(name);
-            }
+        // Free addresses may be many, and their passes would do nothing.
+        if new.as_deref().is_none_or(is_settled) {
+            self.orphans.remove(name);
+        } else {
+            works.push(key.clone());
         }
-        works.extend(self.concerned.with_address(name));
+        works.extend(self.concerned.by_address.get(name).cloned());
         for claim in works.iter().filter(|key| key.kind == Kind::IPAddressClaim) {
             self.ask(claim, &Facts::default());
         }
@@ -164,9 +161,7 @@ impl Cache {
             let class = new.map(|address| address.spec.class_name.clone());
             self.allotment.freed(ip, class);
         } else if !new.is_some_and(|new| will_be_free(new)) {
-            let holder = new
-                .and_then(|address| address.spec.claim_ref.as_ref())
-                .map(|r| r.key());
+            let holder = new.and_then(|address| Some(address.spec.claim_ref.as_ref()?.key()));
             self.allotment.taken(ip, holder.as_ref(), &mut self.free);
         }
     }
@@ -256,30 +251,15 @@ impl Cache {
         let uid = object.metadata.uid.as_str();
         let mut names: BTreeSet<&str> = self.named_with(key, uid).collect();
         names.extend(self.named_with(key, ""));
-        view.addresses = names
-            .into_iter()
-            .filter_map(|name| self.address(name, facts).object)
-            .filter(|a| {
-                // A fact may be newer than the index.
-                a.spec
-                    .claim_ref
-                    .as_ref()
-                    .is_some_and(|r| r.key() == *key && (r.uid.is_empty() || r.uid == uid))
-            })
-            .collect();
-        let status = object.status.iter();
-        let reported = status.flat_map(|s| s.addresses.iter().chain(&s.lost_addresses));
-        let mut named: Vec<&str> = reported.map(|e| e.name.as_str()).collect();
-        if !object.spec.address_name.is_empty() {
-            named.push(&object.spec.address_name);
-        }
-        let holds: Vec<String> = view
-            .addresses
+        let named = names
             .iter()
-            .map(|a| a.metadata.name.clone())
-            .collect();
-        named.extend(holds.iter().map(String::as_str));
-        for name in named {
+            .filter_map(|name| self.address(name, facts).object);
+        // A fact may be newer than the index.
+        view.addresses = named.filter(|a| names_claim(a, &object)).collect();
+        let reported = object.reported().map(|entry| &entry.name);
+        let wanted = Some(&object.spec.address_name).filter(|name| !name.is_empty());
+        let held = view.addresses.iter().map(|address| &address.metadata.name);
+        for name in reported.chain(wanted).chain(held) {
             let seen = self.address(name, facts);
             let revision = |a: Option<&Arc<IPAddress>>| a?.metadata.resource_version;
             let cached = || revision(self.addresses.get(&Key::address(name)));
@@ -288,9 +268,15 @@ impl Cache {
             }
             view.named.insert(name.to_owned(), seen);
         }
-        let lookup = Classes { cache: self, facts };
-        view.class = resolve(&object, &lookup);
-        view.stamp_class = self.stamp_class(&object, &view, &lookup);
+        let class = |name: &str| facts.see(&Key::class(name), self.classes.get(name));
+        view.class = resolve(&object, class, &self.defaults);
+        let address = view
+            .address(&object.spec.address_name)
+            .or(view.addresses.first());
+        view.stamp_class = match (object.resolved_class(), address) {
+            ("", Some(address)) => class(&address.spec.class_name).object,
+            (name, _) => class(name).object,
+        };
         for ip in self.allotment.given(key) {
             if let Some(address) = self.addresses.get(&Key::address(ip.object_name())) {
                 view.given.insert(ip.family(), address.clone());
@@ -299,28 +285,6 @@ impl Cache {
         let taken_back = self.allotment.taken_back(key);
         view.taken_back = taken_back.map(Ip::object_name).collect();
         view
-    }
-
-    fn stamp_class(
-        &self,
-        claim: &IPAddressClaim,
-        view: &ClaimView,
-        classes: &Classes<'_>,
-    ) -> Option<Arc<IPAddressClass>> {
-        let of_address = || {
-            let wanted = view
-                .named
-                .get(&claim.spec.address_name)
-                .and_then(|s| s.object.as_ref());
-            wanted
-                .or(view.addresses.first())
-                .map_or("", |a| a.spec.class_name.as_str())
-        };
-        let name = match claim.resolved_class() {
-            "" => of_address(),
-            name => name,
-        };
-        classes.class(name).0
     }
 
     /// The view of an address; `None` if it is not known.
@@ -386,9 +350,7 @@ impl Cache {
         };
         let claim = key.as_ref().and_then(|key| self.claims.get(key));
         if let Some(claim) = claim.filter(|_| is_claim) {
-            let status = claim.status.iter();
-            let named = status.flat_map(|s| s.addresses.iter().chain(&s.lost_addresses));
-            named.for_each(|entry| note_address(&entry.name));
+            claim.reported().for_each(|entry| note_address(&entry.name));
             note_address(&claim.spec.address_name);
             // A class is read only where none is known. The status of one that is known moves often
             // and concerns no claim.
@@ -418,14 +380,9 @@ impl Cache {
 
     /// Whether this address is looked after with the claim that it names, rather than alone.
     pub fn group_of(&self, name: &str) -> Option<Key> {
-        let claim_ref = self
-            .addresses
-            .get(&Key::address(name))?
-            .spec
-            .claim_ref
-            .as_ref()?;
-        let claim = self.claims.get(&claim_ref.key())?;
-        (claim_ref.uid.is_empty() || claim_ref.uid == claim.metadata.uid).then(|| claim_ref.key())
+        let address = self.addresses.get(&Key::address(name))?;
+        let claim = self.claims.get(&address.spec.claim_ref.as_ref()?.key())?;
+        names_claim(address, claim).then(|| claim.key())
     }
 
     /// The address of this name was written at this revision.
@@ -489,24 +446,4 @@ impl Cache {
 /// An address that is what its name says.
 fn valid(address: Option<&Arc<IPAddress>>) -> Option<&Arc<IPAddress>> {
     address.filter(|address| is_valid(address))
-}
-
-struct Classes<'a> {
-    cache: &'a Cache,
-    facts: &'a Facts,
-}
-
-impl ClassLookup for Classes<'_> {
-    fn class(&self, name: &str) -> (Option<Arc<IPAddressClass>>, bool) {
-        let observed = self.cache.classes.get(name);
-        let seen = self.facts.see(&Key::class(name), observed);
-        (seen.object, seen.proven)
-    }
-
-    fn defaults(&self) -> Vec<Arc<IPAddressClass>> {
-        let names = self.cache.defaults.iter();
-        names
-            .filter_map(|name| self.cache.classes.get(name).cloned())
-            .collect()
-    }
 }

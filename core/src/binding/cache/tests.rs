@@ -239,7 +239,7 @@ fn default_classes_are_known_by_their_annotation() {
         None,
         with.clone().map(Into::into),
     ));
-    assert!(cache.defaults.contains("x"));
+    assert!(cache.defaults.contains_key("x"));
     cache.observe(&Change::new(key, with.map(Into::into), None));
     assert!(cache.defaults.is_empty());
 }

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use super::Clock;
 use super::bench::{Bench, Setup, create, seconds, touch};
 use crate::api::{IPAddressClaimSpec, Key, Kind};
-use crate::runtime::{ControllerError, Next, Pass};
+use crate::runtime::{Next, Pass};
 use crate::store::{Preconditions, ReadAt, Revision, Store, StoreError, StoreExt};
 
 const CLAIM: Kind = Kind::IPAddressClaim;
@@ -233,10 +233,8 @@ async fn a_pass_that_panics_ends_the_controller_with_an_error() {
         }
     });
     let error = bench.running.await.unwrap().unwrap_err();
-    let ControllerError::PassPanicked { key, message, .. } = &error else {
-        panic!("{error}");
-    };
-    assert_eq!(key, "a");
+    let message = error.to_string();
+    assert!(message.contains("the pass over a panicked"), "{message}");
     assert!(message.contains("as the test wants"), "{message}");
     let last = bench.probe.notes().pop();
     assert_eq!(
@@ -253,10 +251,7 @@ async fn an_observer_that_panics_ends_the_controller_with_an_error() {
     bench.controller.wait_synced().await;
     create(&*bench.store, "poison").await;
     let error = bench.running.await.unwrap().unwrap_err();
-    assert!(
-        matches!(error, ControllerError::TaskEnded { .. }),
-        "{error}"
-    );
+    assert!(error.to_string().contains("a task ended"), "{error}");
     assert!(error.to_string().contains("cannot bear"), "{error}");
 }
 

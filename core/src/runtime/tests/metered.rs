@@ -7,7 +7,7 @@ use futures::{FutureExt, StreamExt};
 
 use super::{PausedClock, claim};
 use crate::api::{Kind, Object};
-use crate::runtime::{Clock, Durations, MeteredStore, Operation, StoreStats};
+use crate::runtime::{Clock, Durations, MeteredStore, StoreStats};
 use crate::store::{MemoryStore, Part, ReadAt, Store, WatchFrom, WatchOptions};
 
 fn new_claim(name: &str) -> Object {
@@ -20,9 +20,10 @@ fn metered(clock: &Arc<PausedClock>) -> MeteredStore {
     MeteredStore::new(Arc::new(MemoryStore::default()), clock.clone())
 }
 
-fn requests(stats: &StoreStats) -> Vec<(Operation, &'static str, u64)> {
-    let of =
-        |(&(operation, outcome), &n): (&(Operation, &'static str), &u64)| (operation, outcome, n);
+fn requests(stats: &StoreStats) -> Vec<(&'static str, &'static str, u64)> {
+    let of = |(&(operation, outcome), &n): (&(&'static str, &'static str), &u64)| {
+        (operation, outcome, n)
+    };
     stats.requests.iter().map(of).collect()
 }
 
@@ -47,15 +48,15 @@ async fn each_request_is_counted_with_its_answer() {
     assert_eq!(
         requests(&store.stats()),
         [
-            (Operation::Get, "not_found", 1),
-            (Operation::Get, "ok", 1),
-            (Operation::List, "ok", 1),
-            (Operation::Create, "already_exists", 1),
-            (Operation::Create, "ok", 1),
-            (Operation::Update, "ok", 1),
-            (Operation::UpdateStatus, "ok", 1),
-            (Operation::Delete, "ok", 1),
-            (Operation::Barrier, "ok", 1),
+            ("barrier", "ok", 1),
+            ("create", "already_exists", 1),
+            ("create", "ok", 1),
+            ("delete", "ok", 1),
+            ("get", "not_found", 1),
+            ("get", "ok", 1),
+            ("list", "ok", 1),
+            ("update", "ok", 1),
+            ("update_status", "ok", 1),
         ]
     );
 }
@@ -64,17 +65,14 @@ async fn each_request_is_counted_with_its_answer() {
 async fn a_request_that_nobody_waits_for_any_more_is_counted_as_cancelled() {
     let clock = PausedClock::new();
     let store = metered(&clock);
-    let asked = store.ask(Operation::Get, std::future::pending::<Result<(), _>>());
+    let asked = store.ask("get", std::future::pending::<Result<(), _>>());
     let mut asked = Box::pin(asked);
     assert!(asked.as_mut().now_or_never().is_none());
     clock.sleep(Duration::from_millis(70)).await;
     drop(asked);
     let stats = store.stats();
-    assert_eq!(requests(&stats), [(Operation::Get, "cancelled", 1)]);
-    assert_eq!(
-        stats.durations[&Operation::Get].sum,
-        Duration::from_millis(70)
-    );
+    assert_eq!(requests(&stats), [("get", "cancelled", 1)]);
+    assert_eq!(stats.durations[&"get"].sum, Duration::from_millis(70));
 }
 
 #[tokio::test(start_paused = true)]
