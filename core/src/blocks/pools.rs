@@ -6,6 +6,7 @@ use crate::api::names::{POOL_PROTECTION, condition::ALLOCATABLE};
 use crate::api::{
     IPBlockSpec, IPPool, IPPoolSpec, IPPoolStatus, Key, Kind, Timestamp, Verdict, set_condition,
 };
+use crate::net::IpRange;
 use crate::runtime::{Around, Change, Facts, Moment, Need, Plan, Planner, Write};
 
 /// Keeps each pool until its last block is gone, so that whoever still has an address of it can ask for its router,
@@ -99,6 +100,8 @@ impl PoolKeeper {
                 pool.metadata.name
             );
             Verdict::no("Deleting", message)
+        } else if let Err(error) = IpRange::parse(&pool.spec.cidr) {
+            Verdict::no("InvalidRange", format!("spec.cidr: {error}"))
         } else if pool.spec.disabled {
             Verdict::no("Disabled", "spec.disabled is set; what is assigned stays")
         } else if let Some(older) = self.space.older_than(&pool.metadata.name) {

@@ -31,6 +31,25 @@ fn from(pools: &[&str], ask: Assign) -> Assign {
 }
 
 #[tokio::test]
+async fn a_pool_whose_range_only_kubernetes_takes_says_that_it_cannot_be_used() {
+    with(&[], async |w| {
+        // It ends with the loopback addresses.
+        let cidr = "96.0.0.0/3".to_owned();
+        w.create(
+            "wide",
+            IPPoolSpec {
+                cidr,
+                ..IPPoolSpec::default()
+            },
+        )
+        .await;
+        w.caught_up().await;
+        assert_eq!(w.reason("wide").await, "InvalidRange");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_pool_that_is_named_has_to_be_for_the_node_all_the_same() {
     with(&[("10.0.0.0/24", 28), ("10.1.0.0/24", 28)], async |w| {
         w.label("n1", "zone", "west").await;

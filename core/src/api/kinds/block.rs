@@ -1,8 +1,11 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use crate::api::{Column, Definition, Extra, Kind, Resource, ResourceSpec};
-use crate::net::{Ip, IpRange};
+use crate::api::schema::{NOT_EMPTY, rule};
+use crate::api::{Column, Definition, Extra, Kind, Object, Resource, ResourceSpec, validate};
+use crate::net::{Ip, IpRange, ItemForm};
+use crate::store::FieldError;
 
 /// `IPBlock`: whose a range of addresses is. Its name comes from the range, so that its creation is
 /// the lock on it.
@@ -13,13 +16,13 @@ pub type IPBlock = Resource<IPBlockSpec>;
 pub struct IPBlockSpec {
     /// The range, for example `10.0.0.64/26`.
     #[serde(default)]
-    #[schemars(length(max = 64))]
+    #[schemars(length(max = 64), extend("x-kubernetes-validations" = [one_prefix()]))]
     pub cidr: String,
     /// The pool that the block was taken from.
     pub pool: PoolRef,
     /// The name of the holder, which is that of its node.
     #[serde(default)]
-    #[schemars(length(max = 253))]
+    #[schemars(length(max = 253), regex(pattern = NOT_EMPTY))]
     pub holder: String,
     /// Fields that this version does not know.
     #[serde(flatten)]
@@ -70,9 +73,27 @@ impl ResourceSpec for IPBlockSpec {
             Column::new("Pool", ".spec.pool.name"),
             Column::new("Holder", ".spec.holder"),
         ],
-        immutable: &["spec.cidr", "spec.holder"],
+        immutable: &["spec.cidr", "spec.holder", "spec.pool"],
+        errors,
         selectable: &["spec.holder", "spec.pool.name"],
         ..Definition::OURS
     };
     type Status = Extra;
+}
+
+const ONE_PREFIX: &str = "must be one prefix such as 10.0.0.64/26, or one address";
+
+fn one_prefix() -> Value {
+    rule(
+        "isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())",
+        ONE_PREFIX,
+    )
+}
+
+fn errors(object: &Object) -> Vec<FieldError> {
+    let mut errors = Vec::from_iter(validate::missing(object, "spec.holder"));
+    if !IpRange::parse(object.text_at("spec.cidr")).is_ok_and(|item| item.form != ItemForm::Dash) {
+        errors.push(FieldError::new("spec.cidr", ONE_PREFIX));
+    }
+    errors
 }

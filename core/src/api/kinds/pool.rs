@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::api::meta::is_zero;
 use crate::api::schema::{rule, rule_at};
 use crate::api::{Column, Condition, Definition, Extra, Kind, Object, Resource, ResourceSpec};
-use crate::net::{Family, Ip, IpRange};
+use crate::net::{Family, Ip, IpRange, ItemForm};
 use crate::store::{FieldError, LabelSelector};
 
 /// `IPPool`: a range from which nodes take whole blocks of addresses.
@@ -20,7 +20,7 @@ pub struct IPPoolSpec {
     #[serde(default)]
     #[schemars(
         length(max = 64),
-        extend("x-kubernetes-validations" = [one_prefix()])
+        extend("x-kubernetes-validations" = [one_prefix(), of_hosts()])
     )]
     pub cidr: String,
     /// The prefix length of a block, for example 26 for 64 addresses. Without it, 26 for IPv4 and 122 for
@@ -155,6 +155,30 @@ fn one_prefix() -> Value {
     )
 }
 
+/// (A range that has such addresses only further on is beyond what can be said; its status says so.)
+fn of_hosts() -> Value {
+    rule(
+        "!isCIDR(self) || ((cidr(self).ip().isGlobalUnicast() || cidr(self).ip().isLinkLocalUnicast()) && \
+         !self.startsWith('0.'))",
+        "must have addresses of hosts: unspecified, loopback and multicast addresses cannot be assigned",
+    )
+}
+
+/// The range in `spec.cidr` and the length of its prefix.
+fn read_prefix(object: &Object) -> Result<(IpRange, u8), FieldError> {
+    let text = object.text_at("spec.cidr");
+    let item = IpRange::parse(text).map_err(|e| FieldError::new("spec.cidr", e.to_string()))?;
+    let prefix = item
+        .range
+        .prefix_len()
+        .filter(|_| item.form == ItemForm::Cidr);
+    let message = format!("must be one prefix such as 10.0.0.0/16, not {text}");
+    Ok((
+        item.range,
+        prefix.ok_or(FieldError::new("spec.cidr", message))?,
+    ))
+}
+
 fn same_blocks() -> Value {
     rule_at(
         "blockSize",
@@ -210,12 +234,9 @@ fn errors(object: &Object) -> Vec<FieldError> {
             note(field, e.to_string());
         }
     }
-    let range = match IpRange::parse(object.text_at("spec.cidr")) {
-        Ok(item) => item.range,
-        Err(e) => {
-            note("spec.cidr", e.to_string());
-            return errors;
-        }
+    let (range, prefix) = match read_prefix(object) {
+        Ok(read) => read,
+        Err(error) => return [errors, vec![error]].concat(),
     };
     let gateway = object.text_at("spec.gateway");
     if !gateway.is_empty() && !Ip::parse(gateway).is_ok_and(|ip| range.contains(ip)) {
@@ -224,13 +245,6 @@ fn errors(object: &Object) -> Vec<FieldError> {
             format!("must be an address of {range}, not {gateway}"),
         );
     }
-    let Some(prefix) = range.prefix_len() else {
-        note(
-            "spec.cidr",
-            format!("must be one prefix such as 10.0.0.0/16, not {range}"),
-        );
-        return errors;
-    };
     let family = range.family();
     let smallest = prefix.max(family.bits() - LARGEST_BLOCK_BITS);
     let size = object
