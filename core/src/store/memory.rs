@@ -160,12 +160,7 @@ impl Store for MemoryStore {
         let object = rules::create(object, birth)?;
         rules::check_size(&object, self.max_object_bytes)?;
         self.change(|state| match state.objects.get(&key) {
-            Some(Stored::Object(current)) => Err(rules::already_exists(key, current)),
-            Some(Stored::Unreadable { uid, .. }) => Err(StoreError::AlreadyExists {
-                uid: uid.clone(),
-                operation: None,
-                key,
-            }),
+            Some(stored) => Err(rules::already_exists(key.clone(), &stored.known(&key))),
             None => Ok(state.write(object)),
         })
     }
@@ -213,7 +208,8 @@ impl Store for MemoryStore {
 
     async fn watch(&self, kind: Kind, options: &WatchOptions) -> Result<WatchStream, StoreError> {
         let id = self.lock().watch(kind, options)?;
-        Ok(MemoryWatch::new(self.state.clone(), id).boxed())
+        let state = Arc::clone(&self.state);
+        Ok(MemoryWatch { state, id }.boxed())
     }
 
     async fn barrier(&self, kind: Kind) -> Result<Revision, StoreError> {

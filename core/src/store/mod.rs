@@ -24,6 +24,7 @@ mod watch;
 
 use async_trait::async_trait;
 use futures::future::join;
+use serde::Deserialize;
 
 use crate::api::{Key, Kind, Object, Resource, ResourceSpec, Typed};
 
@@ -53,12 +54,13 @@ pub enum Part {
     Status,
 }
 
-/// What must hold for a delete to happen.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// What must hold for a delete to happen; the `preconditions` of Kubernetes' `DeleteOptions`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct Preconditions {
     /// The object must have this uid.
     pub uid: Option<String>,
     /// The object must be at this revision.
+    #[serde(rename = "resourceVersion")]
     pub revision: Option<Revision>,
 }
 

@@ -222,16 +222,10 @@ fn check_seen(current: &Object, new: &ObjectMeta, key: &Key) -> Result<(), Store
         );
         return invalid_if_any(key, vec![error]);
     };
-    let preconditions = Preconditions {
-        uid: Some(new.uid.clone()).filter(|u| !u.is_empty()),
-        revision: None,
-    };
-    check_preconditions(
-        key,
-        &current.metadata.uid,
-        current.revision(),
-        &preconditions,
-    )?;
+    if !new.uid.is_empty() {
+        let meant = Preconditions::of_uid(&new.uid);
+        check_preconditions(key, &current.metadata.uid, current.revision(), &meant)?;
+    }
     if current.revision() != Some(seen) {
         return Err(StoreError::Conflict { key: key.clone() });
     }

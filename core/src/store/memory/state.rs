@@ -1,12 +1,11 @@
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::Bound;
 use std::sync::Arc;
 
 use super::watch::Watchers;
 use crate::api::{Key, Kind, Object};
 use crate::store::{
     ContinueToken, Filter, ListOptions, ListPage, Revision, StoreError, WatchEvent, WatchFrom,
-    WatchOptions,
+    WatchOptions, rules,
 };
 
 /// What is kept under a key.
@@ -28,6 +27,14 @@ impl Stored {
             Stored::Unreadable {
                 revision, reason, ..
             } => WatchEvent::unreadable(key, *revision, reason),
+        }
+    }
+
+    /// The object; of one that cannot be read, key and uid.
+    pub(super) fn known(&self, key: &Key) -> Object {
+        match self {
+            Stored::Object(object) => Object::clone(object),
+            Stored::Unreadable { uid, .. } => rules::remains(key, uid),
         }
     }
 
@@ -123,11 +130,8 @@ impl State {
 
     pub(super) fn inject_unreadable(&mut self, key: &Key, uid: String, reason: &str) -> Revision {
         let revision = self.next_revision();
-        let uid = match self.objects.get(key) {
-            Some(Stored::Object(object)) => object.metadata.uid.clone(),
-            Some(Stored::Unreadable { uid, .. }) => uid.clone(),
-            None => uid,
-        };
+        let before = self.objects.get(key);
+        let uid = before.map_or(uid, |before| before.known(key).metadata.uid);
         let stored = Stored::Unreadable {
             uid,
             revision,
@@ -170,13 +174,8 @@ impl State {
 
     pub(super) fn compact(&mut self, revision: u64) {
         self.compacted = self.compacted.max(revision.min(self.revision));
-        while self
-            .log
-            .front()
-            .is_some_and(|c| c.revision.0 <= self.compacted)
-        {
-            self.log.pop_front();
-        }
+        let is_forgotten = |change: &mut Change| change.revision.0 <= self.compacted;
+        while self.log.pop_front_if(is_forgotten).is_some() {}
         // A watch that has nothing to hear must not fall out of the history for that.
         self.watchers
             .bookmark_older_than(self.compacted, self.revision);
@@ -271,8 +270,7 @@ fn kind_range(
     objects: &BTreeMap<Key, Stored>,
     kind: Kind,
 ) -> impl Iterator<Item = (&Key, &Stored)> {
-    let first = Key::cluster(kind, "");
     objects
-        .range((Bound::Included(first), Bound::Unbounded))
+        .range(Key::cluster(kind, "")..)
         .take_while(move |(key, _)| key.kind == kind)
 }

@@ -7,7 +7,7 @@ use futures::Stream;
 
 use super::lock;
 use super::state::{After, Change, State, Stored};
-use crate::api::{Key, Kind, Object};
+use crate::api::{Key, Kind};
 use crate::store::{Filter, Revision, StoreError, WatchEvent};
 
 impl Filter {
@@ -34,10 +34,7 @@ impl Filter {
 
 /// The object has left the selector: what the watch knew of it, at the revision of that change.
 fn left(before: &Stored, change: &Change) -> WatchEvent {
-    let mut last = match before {
-        Stored::Object(object) => Object::clone(object),
-        Stored::Unreadable { uid, .. } => crate::store::rules::remains(&change.key, uid),
-    };
+    let mut last = before.known(&change.key);
     last.metadata.resource_version = Some(change.revision);
     WatchEvent::Deleted(Arc::new(last))
 }
@@ -167,28 +164,19 @@ impl Watcher {
         if let Some(event) = self.backlog.pop_front().or_else(|| self.live.pop_front()) {
             return Poll::Ready(Some(Ok(event)));
         }
-        match self.end.replace(End::Broken) {
-            Some(_) => Poll::Ready(Some(Err(StoreError::TooSlow {
-                resume: Revision(self.seen),
-            }))),
-            None => {
-                self.end = None;
-                Poll::Pending
-            }
+        if self.end.is_none() {
+            return Poll::Pending;
         }
+        self.end = Some(End::Broken);
+        let resume = Revision(self.seen);
+        Poll::Ready(Some(Err(StoreError::TooSlow { resume })))
     }
 }
 
 /// The stream of one watch.
 pub(super) struct MemoryWatch {
-    state: Arc<Mutex<State>>,
-    id: u64,
-}
-
-impl MemoryWatch {
-    pub(super) fn new(state: Arc<Mutex<State>>, id: u64) -> MemoryWatch {
-        MemoryWatch { state, id }
-    }
+    pub(super) state: Arc<Mutex<State>>,
+    pub(super) id: u64,
 }
 
 impl Stream for MemoryWatch {

@@ -90,28 +90,26 @@ fn split_unescaped(text: &str, separator: char) -> impl Iterator<Item = &str> {
 }
 
 fn parse_field(term: &str) -> Result<FieldRequirement, String> {
-    let Some(at) = term.find('=') else {
+    let Some((left, right)) = term.split_once('=') else {
         return Err(format!("`{term}` must look like PATH=VALUE or PATH!=VALUE"));
     };
-    let (left, right) = term.split_at(at);
-    let (path, equal, text) = match (left.strip_suffix('!'), right.strip_prefix("==")) {
-        (Some(path), _) => (path, false, right.strip_prefix('=').unwrap_or_default()),
-        (None, Some(value)) => (left, true, value),
-        (None, None) => (left, true, right.strip_prefix('=').unwrap_or_default()),
+    let (path, equal, text) = match left.strip_suffix('!') {
+        Some(path) => (path, false, right),
+        None => (left, true, right.strip_prefix('=').unwrap_or(right)),
     };
     let path = path.trim();
-    if path.is_empty() || path.split('.').any(str::is_empty) {
+    if path.split('.').any(str::is_empty) {
         return Err(format!("`{path}` is no path such as `spec.className`"));
     }
     let mut value = String::new();
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
-        match (c, c == '\\') {
-            (_, true) => match chars.next() {
+        match c {
+            '\\' => match chars.next() {
                 Some(c @ (',' | '=' | '\\')) => value.push(c),
                 _ => return Err(format!("`{term}`: `\\` must stand before `,`, `=` or `\\`")),
             },
-            ('=', _) => {
+            '=' => {
                 return Err(format!(
                     "`{term}`: write `\\=` for an equals sign in a value"
                 ));

@@ -107,6 +107,8 @@ enum Token<'a> {
     Sign(&'a str),
 }
 
+type Tokens<'a> = std::iter::Peekable<std::vec::IntoIter<Token<'a>>>;
+
 fn tokens(text: &str) -> Vec<Token<'_>> {
     const SIGNS: [&str; 9] = ["==", "!=", "=", "!", ",", "(", ")", "<", ">"];
     let mut rest = text.trim_start();
@@ -127,8 +129,7 @@ fn tokens(text: &str) -> Vec<Token<'_>> {
 }
 
 fn parse_labels(text: &str) -> Result<Vec<LabelRequirement>, String> {
-    let tokens = tokens(text);
-    let mut tokens = tokens.iter().copied().peekable();
+    let mut tokens = tokens(text).into_iter().peekable();
     let mut requirements = Vec::new();
     if tokens.peek().is_none() {
         return Ok(requirements);
@@ -156,10 +157,7 @@ fn parse_labels(text: &str) -> Result<Vec<LabelRequirement>, String> {
     }
 }
 
-fn parse_test<'a>(
-    label: &str,
-    tokens: &mut std::iter::Peekable<impl Iterator<Item = Token<'a>>>,
-) -> Result<LabelTest, String> {
+fn parse_test(label: &str, tokens: &mut Tokens<'_>) -> Result<LabelTest, String> {
     match tokens.next() {
         Some(Token::Sign("=" | "==")) => Ok(LabelTest::In(parse_value(tokens))),
         Some(Token::Sign("!=")) => Ok(LabelTest::NotIn(parse_value(tokens))),
@@ -172,9 +170,7 @@ fn parse_test<'a>(
 }
 
 /// One value, which may be empty.
-fn parse_value<'a>(
-    tokens: &mut std::iter::Peekable<impl Iterator<Item = Token<'a>>>,
-) -> BTreeSet<String> {
+fn parse_value(tokens: &mut Tokens<'_>) -> BTreeSet<String> {
     match tokens.next_if(|t| matches!(t, Token::Word(_))) {
         Some(Token::Word(value)) => BTreeSet::from([value.to_owned()]),
         _ => BTreeSet::from([String::new()]),
@@ -182,10 +178,7 @@ fn parse_value<'a>(
 }
 
 /// `(x,y)`; an empty value is one too.
-fn parse_values<'a>(
-    label: &str,
-    tokens: &mut impl Iterator<Item = Token<'a>>,
-) -> Result<BTreeSet<String>, String> {
+fn parse_values(label: &str, tokens: &mut Tokens<'_>) -> Result<BTreeSet<String>, String> {
     let fail = || Err(format!("the values of `{label}` must look like (x,y)"));
     if tokens.next() != Some(Token::Sign("(")) {
         return fail();
