@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 use ipledger_core::store::Revision;
 use sqlx::sqlite::SqliteConnection;
-use sqlx::{ConnectOptions as _, Connection as _, Row as _};
+use sqlx::{ConnectOptions as _, Connection as _};
 
 use crate::error::Fault;
 use crate::open::{self, OpenError, with_suffix};
@@ -186,7 +186,7 @@ async fn open_source(from: &Path, options: &Options) -> Result<SqliteConnection,
         .connect()
         .await
         .map_err(fail)?;
-    let found = open::examine(&path, &mut source, options, schema::STEPS).await?;
+    let found = open::examine(&path, &mut source, schema::STEPS).await?;
     run(&mut source, "ROLLBACK").await.map_err(fail)?;
     if found == schema::EMPTY {
         return Err(none());
@@ -211,10 +211,9 @@ async fn fill(
         .connect()
         .await?;
     jump::mark(&mut copy).await?;
-    let verdict: String = sqlx::query("PRAGMA quick_check(1)")
+    let verdict: String = sqlx::query_scalar("PRAGMA quick_check(1)")
         .fetch_one(&mut copy)
-        .await?
-        .try_get(0)?;
+        .await?;
     if verdict != "ok" {
         return Err(sqlx::Error::Protocol(format!(
             "the copy is damaged ({verdict}); check the disk"

@@ -141,7 +141,7 @@ impl Batch {
                 let object = rules::create(object, birth)?;
                 let body = rules::check_size(&object, around.max_object_bytes)?;
                 match current.map(|c| (c.object, c.uid)) {
-                    None => Ok(self.put(key, object, text(body), None)),
+                    None => Ok(self.record(Op::Created, key, object, &body, None)),
                     Some((Ok(current), _)) => Err(rules::already_exists(key, &current)),
                     Some((Err(_), uid)) => Err(StoreError::AlreadyExists {
                         key,
@@ -160,7 +160,7 @@ impl Batch {
                     Outcome::Unchanged => Ok(Object::clone(old)),
                     Outcome::Write(next) => {
                         let body = rules::check_size(&next, around.max_object_bytes)?;
-                        Ok(self.put(key, next, text(body), Some(current)))
+                        Ok(self.record(Op::Updated, key, next, &body, Some(current)))
                     }
                     Outcome::Remove(last) => self.remove(key, last, current),
                 }
@@ -178,7 +178,7 @@ impl Batch {
                     // Not measured: an object at the limit must be deletable.
                     Outcome::Write(marked) => {
                         let body = rules::check_size(&marked, usize::MAX)?;
-                        Ok(self.put(key, marked, text(body), Some(current)))
+                        Ok(self.record(Op::Updated, key, marked, &body, Some(current)))
                     }
                     Outcome::Remove(last) => self.remove(key, last, current),
                 }
@@ -186,19 +186,28 @@ impl Batch {
         }
     }
 
-    fn put(
+    fn remove(&mut self, key: Key, last: Object, before: Current) -> Result<Object, StoreError> {
+        let body = rules::check_size(&last, usize::MAX)?;
+        Ok(self.record(Op::Deleted, key, last, &body, Some(before)))
+    }
+
+    /// Keeps a change under the next revision, and returns the object with that.
+    fn record(
         &mut self,
+        op: Op,
         key: Key,
         mut object: Object,
-        body: Arc<str>,
+        body: &[u8],
         before: Option<Current>,
     ) -> Object {
         self.revision += 1;
         object.metadata.resource_version = Some(Revision(self.revision));
         let after = Arc::new(object.clone());
+        // JSON is UTF-8, so nothing is lost.
+        let body: Arc<str> = String::from_utf8_lossy(body).into();
         let slot = self.slots.entry(key.clone()).or_default();
         slot.changed = true;
-        slot.current = Some(Current {
+        slot.current = (op != Op::Deleted).then(|| Current {
             uid: object.metadata.uid.clone(),
             revision: self.revision,
             body: body.clone(),
@@ -207,39 +216,12 @@ impl Batch {
         self.changes.push(Change {
             revision: self.revision,
             key,
-            op: if before.is_some() {
-                Op::Updated
-            } else {
-                Op::Created
-            },
+            op,
             body,
             before,
             after,
         });
         object
-    }
-
-    fn remove(
-        &mut self,
-        key: Key,
-        mut last: Object,
-        before: Current,
-    ) -> Result<Object, StoreError> {
-        let body = text(rules::check_size(&last, usize::MAX)?);
-        self.revision += 1;
-        last.metadata.resource_version = Some(Revision(self.revision));
-        let slot = self.slots.entry(key.clone()).or_default();
-        slot.changed = true;
-        slot.current = None;
-        self.changes.push(Change {
-            revision: self.revision,
-            key,
-            op: Op::Deleted,
-            body,
-            before: Some(before),
-            after: Arc::new(last.clone()),
-        });
-        Ok(last)
     }
 
     /// The objects that the batch leaves in another state than it found them in.
@@ -253,11 +235,6 @@ impl Batch {
         let gone = self.slots.values().filter(|slot| slot.current.is_none());
         gone.filter_map(|slot| slot.row).collect()
     }
-}
-
-/// JSON is UTF-8, so nothing is lost.
-fn text(body: Vec<u8>) -> Arc<str> {
-    String::from_utf8_lossy(&body).into()
 }
 
 #[cfg(test)]

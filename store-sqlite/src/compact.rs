@@ -4,14 +4,12 @@
 //! (another process holds the lock, the disk is full) is tried again; nothing stops the runs for
 //! good.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use ipledger_core::store::Revision;
-use sqlx::Error;
-use sqlx::Row as _;
+use ipledger_core::store::{Revision, StoreError};
+use serde_json::json;
 use sqlx::sqlite::SqliteConnection;
+use sqlx::{Error, Row as _};
 use tokio::time::Instant;
 
 use crate::options::Options;
@@ -43,9 +41,8 @@ pub(crate) struct Compactor {
 /// What a step did.
 struct Step {
     compacted: u64,
+    /// How many went. After [`STEP`] of them there may be more to do.
     events: usize,
-    /// Whether there may be more to do.
-    more: bool,
 }
 
 impl Compactor {
@@ -77,38 +74,35 @@ impl Compactor {
     pub(crate) async fn step(&mut self, shared: &Shared, session: &mut Session) {
         let pause = match self.try_step(&shared.options, session).await {
             Ok(step) => {
-                shared
-                    .stats
-                    .events_compacted
-                    .fetch_add(step.events as u64, Relaxed);
-                if step.more {
-                    if self.asked.is_empty() {
-                        PAUSE
-                    } else {
-                        Duration::ZERO
-                    }
-                } else {
+                shared.stats().events_compacted += step.events as u64;
+                if step.events < STEP {
                     self.end = None;
-                    for (_, reply) in self.asked.drain(..) {
-                        let _ = reply.send(Ok(Revision(step.compacted)));
-                    }
+                    self.answer(&Ok(Revision(step.compacted)));
                     self.interval
+                } else if self.asked.is_empty() {
+                    PAUSE
+                } else {
+                    Duration::ZERO
                 }
             }
             Err(e) => {
                 session.roll_back().await;
-                shared.stats.compaction_failures.fetch_add(1, Relaxed);
+                shared.stats().compaction_failures += 1;
                 let e = shared.fail(&e);
                 if shared.identity.known().is_ok() {
                     tracing::warn!(error = %e, "a step of compaction failed; it is tried again");
                 }
-                for (_, reply) in self.asked.drain(..) {
-                    let _ = reply.send(Err(e.clone()));
-                }
+                self.answer(&Err(e));
                 RETRY
             }
         };
         self.due = Instant::now() + pause;
+    }
+
+    fn answer(&mut self, answer: &Result<Revision, StoreError>) {
+        for (_, reply) in self.asked.drain(..) {
+            let _ = reply.send(answer.clone());
+        }
     }
 
     async fn try_step(&mut self, options: &Options, session: &mut Session) -> Result<Step, Error> {
@@ -132,7 +126,7 @@ impl Compactor {
         let mut bytes = 0;
         let mut events = 0;
         let mut compacted = counters.compacted;
-        let mut after = BTreeMap::new();
+        let mut after = json!({});
         for old in &oldest {
             if old.revision > asked && !limits.let_go(old, &counters, bytes) {
                 break;
@@ -140,10 +134,9 @@ impl Compactor {
             bytes += old.bytes;
             events += 1;
             compacted = compacted.max(old.revision);
-            after.insert(schema::compacted_of(&old.kind), old.revision);
+            after[schema::compacted_of(&old.kind)] = old.revision.into();
         }
-        let more = events == STEP;
-        if !more {
+        if events < STEP {
             compacted = compacted.max(asked);
         }
         if compacted > counters.compacted {
@@ -151,19 +144,14 @@ impl Compactor {
                 .bind(stored(compacted))
                 .execute(&mut *connection)
                 .await?;
-            let left = counters.history_bytes.saturating_sub(bytes);
-            after.insert(schema::COMPACTED.to_owned(), compacted);
-            after.insert(schema::HISTORY_BYTES.to_owned(), left);
+            after[schema::COMPACTED] = compacted.into();
+            after[schema::HISTORY_BYTES] = counters.history_bytes.saturating_sub(bytes).into();
             set_counters(connection, &after).await?;
             run(connection, "COMMIT").await?;
         } else {
             session.roll_back().await;
         }
-        Ok(Step {
-            compacted,
-            events,
-            more,
-        })
+        Ok(Step { compacted, events })
     }
 }
 

@@ -5,28 +5,19 @@ use std::sync::{Arc, OnceLock};
 use ipledger_core::api::{Key, Object};
 use ipledger_core::store::{Filter, Revision, WatchEvent, rules};
 
-/// What happened to the object.
+/// What happened to the object, with the number that is stored for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Op {
-    Created,
-    Updated,
-    Deleted,
+    Created = 1,
+    Updated = 2,
+    Deleted = 3,
 }
 
 impl Op {
-    /// As it is stored.
-    pub(crate) fn code(self) -> i64 {
-        match self {
-            Op::Created => 1,
-            Op::Updated => 2,
-            Op::Deleted => 3,
-        }
-    }
-
     pub(crate) fn from_code(code: i64) -> Option<Op> {
         [Op::Created, Op::Updated, Op::Deleted]
             .into_iter()
-            .find(|op| op.code() == code)
+            .find(|op| *op as i64 == code)
     }
 }
 

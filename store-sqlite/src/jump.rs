@@ -5,13 +5,13 @@
 //! revision far ahead and forgets the history. Every watch and continue token from before then gets
 //! `Expired`.
 
-use std::collections::BTreeMap;
-
 use ipledger_core::api::Timestamp;
+use serde_json::json;
 use sqlx::Error;
 use sqlx::sqlite::SqliteConnection;
 
 use crate::prepare::set_counters;
+use crate::session::run;
 use crate::{read, schema};
 
 /// Revisions for each second since 1970, more than any ledger writes. So every revision of the
@@ -24,11 +24,7 @@ const WITHOUT_CLOCK: u64 = 1 << 30;
 
 /// Marks the file as a copy. Inside or outside of a transaction.
 pub(crate) async fn mark(connection: &mut SqliteConnection) -> Result<(), Error> {
-    set_counters(
-        connection,
-        &BTreeMap::from([(schema::COPIED.to_owned(), 1)]),
-    )
-    .await
+    set_counters(connection, &json!({schema::COPIED: 1})).await
 }
 
 /// If the file is marked as a copy, moves its revision and takes the mark away. Inside a transaction
@@ -45,16 +41,10 @@ pub(crate) async fn jump_if_marked(
     }
     let last = read::counters(connection, None).await?.revision;
     let revision = target(last, now);
-    sqlx::query(schema::DELETE_ALL_EVENTS)
-        .execute(&mut *connection)
-        .await?;
-    let counters = [
-        (schema::REVISION, revision),
-        (schema::COMPACTED, revision),
-        (schema::HISTORY_BYTES, 0),
-    ];
-    let counters = counters.map(|(name, value)| (name.to_owned(), value));
-    set_counters(connection, &BTreeMap::from(counters)).await?;
+    run(connection, schema::DELETE_ALL_EVENTS).await?;
+    let counters =
+        json!({schema::REVISION: revision, schema::COMPACTED: revision, schema::HISTORY_BYTES: 0});
+    set_counters(connection, &counters).await?;
     tracing::info!(
         last,
         revision,

@@ -41,7 +41,6 @@ mod watch;
 mod writer;
 
 use std::path::Path;
-use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
@@ -76,8 +75,9 @@ pub struct SqliteStore {
 }
 
 impl SqliteStore {
-    /// Opens the file at `path`, creating it (for this user only) if it does not exist. Needs a
-    /// Tokio runtime, in which the tasks of the store then run.
+    /// Opens the file at `path`, creating it (for this user only) if it does not exist. Reads all of
+    /// it for damage (about a second a gigabyte). Needs a Tokio runtime, in which the tasks of the store
+    /// then run.
     ///
     /// # Errors
     /// Whatever is wrong with the file, told apart; it is then as it was before.
@@ -95,7 +95,7 @@ impl SqliteStore {
             options: options.clone(),
             readers: Readers::new(&path, options.busy_timeout, identity.clone()),
             feed: Feed::new(opened.revision),
-            stats: options::Counters::default(),
+            stats: Mutex::default(),
             identity: identity.clone(),
         });
         let (queue, commands) = mpsc::channel(writer::QUEUE);
@@ -152,13 +152,7 @@ impl SqliteStore {
 
     /// What the store has done since it was opened.
     pub fn stats(&self) -> Stats {
-        let stats = &self.shared.stats;
-        Stats {
-            writes: stats.writes.load(Relaxed),
-            commits: stats.commits.load(Relaxed),
-            events_compacted: stats.events_compacted.load(Relaxed),
-            compaction_failures: stats.compaction_failures.load(Relaxed),
-        }
+        *self.shared.stats()
     }
 
     async fn write(&self, request: Request) -> Result<Object, StoreError> {

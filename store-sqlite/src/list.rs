@@ -1,5 +1,6 @@
 //! Listing: all pages show one revision, whatever is written in between.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use futures::future::join;
@@ -57,8 +58,6 @@ pub(crate) async fn list<T>(
     }
     counters.check_kept(revision)?;
     let mut page = Page {
-        kind,
-        revision,
         filter,
         read,
         limit,
@@ -95,7 +94,7 @@ pub(crate) async fn list<T>(
             // The file is read on while this is taken in.
             let (next, _) = join(next, async { page.add(&now.objects) }).await;
             next?
-        } else if page.add(&now.objects) == Added::Full {
+        } else if page.add(&now.objects).is_break() {
             return Ok(page.result);
         } else {
             next.await?
@@ -157,21 +156,12 @@ impl Reading<'_> {
 }
 
 struct Page<T> {
-    kind: Kind,
-    revision: u64,
     filter: Filter,
     read: Read<T>,
     limit: usize,
     /// The last object on the page.
-    last: Option<Name>,
+    last: Option<Key>,
     result: ListPage<T>,
-}
-
-#[derive(PartialEq)]
-enum Added {
-    Yes,
-    /// The page is full, and this object is the first of the next one.
-    Full,
 }
 
 impl<T> Page<T> {
@@ -180,44 +170,25 @@ impl<T> Page<T> {
         self.limit - self.result.items.len()
     }
 
-    fn add(&mut self, objects: &[Stored]) -> Added {
-        let is_full = |object| self.add_one(object) == Added::Full;
-        match objects.iter().any(is_full) {
-            true => Added::Full,
-            false => Added::Yes,
-        }
-    }
-
-    /// Adds an object if it is asked for. What cannot be read may be, so it is named.
-    fn add_one(&mut self, object: &Stored) -> Added {
-        let read = (self.read)(&self.filter, object);
-        let read = match read.transpose() {
-            Some(read) => read,
-            None => return Added::Yes,
-        };
-        if self.result.items.len() == self.limit {
-            self.result.continue_token = self.last.take().map(|last| {
-                let (namespace, name) = last;
-                ContinueToken {
-                    revision: Revision(self.revision),
-                    after: Key {
-                        kind: self.kind,
-                        namespace,
-                        name,
-                    },
-                }
-                .encode()
-            });
-            return Added::Full;
-        }
-        match read {
-            Ok(object) => self.result.items.push(object),
-            Err(reason) => {
-                let key = object.key(self.kind);
-                self.result.corrupt.push(StoreError::corrupt(&key, &reason));
+    /// Adds the objects that are asked for. What cannot be read may be, so it is named. Breaks at the
+    /// first one of the next page.
+    fn add(&mut self, objects: &[Stored]) -> ControlFlow<()> {
+        for object in objects {
+            let Some(read) = (self.read)(&self.filter, object).transpose() else {
+                continue;
+            };
+            if self.room() == 0 {
+                let revision = self.result.revision;
+                let token = |after| ContinueToken { revision, after }.encode();
+                self.result.continue_token = self.last.take().map(token);
+                return ControlFlow::Break(());
+            }
+            let key = self.last.insert(object.key(self.filter.kind));
+            match read {
+                Ok(object) => self.result.items.push(object),
+                Err(reason) => self.result.corrupt.push(StoreError::corrupt(key, &reason)),
             }
         }
-        self.last = Some(object.name.clone());
-        Added::Yes
+        ControlFlow::Continue(())
     }
 }

@@ -205,7 +205,7 @@ async fn attempt(
             .connect()
             .await
             .map_err(fail)?;
-        let verdict = examine(path, &mut probe, options, steps).await;
+        let verdict = examine(path, &mut probe, steps).await;
         probe.close().await.map_err(fail)?;
         verdict?;
     }
@@ -338,7 +338,6 @@ pub(crate) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 pub(crate) async fn examine(
     path: &Path,
     connection: &mut SqliteConnection,
-    options: &Options,
     steps: &[&str],
 ) -> Result<i64, OpenError> {
     // One view of the file: another process may just be making it a ledger.
@@ -346,7 +345,7 @@ pub(crate) async fn examine(
         .await
         .map_err(|e| failure(path, &e))?;
     let found = identify(path, connection, steps).await?;
-    if found == schema::EMPTY || !options.check_on_open {
+    if found == schema::EMPTY {
         return Ok(found);
     }
     let verdict = sqlx::query("PRAGMA quick_check(3)")
@@ -373,10 +372,9 @@ async fn prepare(
     deadline: Instant,
 ) -> Result<u64, OpenError> {
     let fail = |e: sqlx::Error| failure(path, &e);
-    let mode: String = sqlx::query("PRAGMA journal_mode = WAL")
+    let mode: String = sqlx::query_scalar("PRAGMA journal_mode = WAL")
         .fetch_one(&mut *writer)
         .await
-        .and_then(|row| row.try_get(0))
         .map_err(fail)?;
     if mode != "wal" {
         return Err(OpenError::Failed {

@@ -1,6 +1,4 @@
-use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 use std::time::{Duration, SystemTime};
 
 use ipledger_core::api::Timestamp;
@@ -25,8 +23,6 @@ pub struct Options {
     pub bookmark_interval: Duration,
     /// Largest object in bytes of JSON.
     pub max_object_bytes: usize,
-    /// Whether opening reads the whole file and refuses a damaged one (about a second a gigabyte).
-    pub check_on_open: bool,
     /// At most this many pages of 4096 bytes, as on a full disk; `None` means no limit.
     pub max_page_count: Option<u32>,
     /// The clock, for creation and deletion times and the age of the history.
@@ -44,27 +40,9 @@ impl Default for Options {
             poll_interval: Duration::from_millis(25),
             bookmark_interval: Duration::from_secs(2),
             max_object_bytes: 1_536 * 1_024,
-            check_on_open: true,
             max_page_count: None,
             now: Arc::new(|| Timestamp::from(SystemTime::now())),
         }
-    }
-}
-
-impl fmt::Debug for Options {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Options")
-            .field("busy_timeout", &self.busy_timeout)
-            .field("history_min_age", &self.history_min_age)
-            .field("history_min_revisions", &self.history_min_revisions)
-            .field("max_history_bytes", &self.max_history_bytes)
-            .field("compaction_interval", &self.compaction_interval)
-            .field("poll_interval", &self.poll_interval)
-            .field("bookmark_interval", &self.bookmark_interval)
-            .field("max_object_bytes", &self.max_object_bytes)
-            .field("check_on_open", &self.check_on_open)
-            .field("max_page_count", &self.max_page_count)
-            .finish_non_exhaustive()
     }
 }
 
@@ -79,12 +57,4 @@ pub struct Stats {
     pub events_compacted: u64,
     /// Compaction steps that failed and are tried again.
     pub compaction_failures: u64,
-}
-
-#[derive(Debug, Default)]
-pub(crate) struct Counters {
-    pub(crate) writes: AtomicU64,
-    pub(crate) commits: AtomicU64,
-    pub(crate) events_compacted: AtomicU64,
-    pub(crate) compaction_failures: AtomicU64,
 }

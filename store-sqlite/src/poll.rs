@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use ipledger_core::store::StoreError;
 use sqlx::sqlite::SqliteConnection;
-use sqlx::{Connection, Row};
+use sqlx::{Connection, Error};
 use tokio::time::Instant;
 
 use crate::feed::MAX_EVENTS;
@@ -34,7 +33,7 @@ pub(crate) async fn run(shared: Arc<Shared>, mut connection: SqliteConnection) {
             Ok(()) => failing = false,
             Err(e) => {
                 if !failing {
-                    tracing::warn!(error = %e, "cannot look for the writes of other processes; trying again");
+                    tracing::warn!(error = %shared.fail(&e), "cannot look for the writes of other processes; trying again");
                 }
                 failing = true;
             }
@@ -52,38 +51,22 @@ async fn look(
     shared: &Shared,
     connection: &mut SqliteConnection,
     seen: &mut Option<i64>,
-) -> Result<(), StoreError> {
-    let fail = |e: sqlx::Error| shared.fail(&e);
-    let row = sqlx::query("PRAGMA data_version")
-        .fetch_one(&mut *connection)
-        .await
-        .map_err(fail)?;
-    let version: i64 = row.try_get(0).map_err(fail)?;
+) -> Result<(), Error> {
+    let version = sqlx::query_scalar("PRAGMA data_version");
+    let version: i64 = version.fetch_one(&mut *connection).await?;
     if *seen == Some(version) {
         return Ok(());
     }
     let tail = shared.feed.tail();
-    let now = read::counters(connection, None)
-        .await
-        .map_err(fail)?
-        .revision;
-    if now > tail {
-        if now - tail > MAX_EVENTS as u64 {
-            shared.feed.jump(now);
+    let now = read::counters(connection, None).await?.revision;
+    if now > tail + MAX_EVENTS as u64 {
+        shared.feed.jump(now);
+    } else if now > tail {
+        let events = read::events(connection, (tail, now)).await?;
+        if read::counters(connection, None).await?.compacted <= tail {
+            shared.feed.append(tail, now, events);
         } else {
-            let events = read::events(connection, (tail, now)).await.map_err(fail)?;
-            let kept = read::counters(connection, None)
-                .await
-                .map_err(fail)?
-                .compacted
-                <= tail;
-            if kept {
-                shared
-                    .feed
-                    .append(tail, now, events.into_iter().map(Arc::new).collect());
-            } else {
-                shared.feed.jump(now);
-            }
+            shared.feed.jump(now);
         }
     }
     *seen = Some(version);

@@ -1,18 +1,18 @@
 //! A batch inside its transaction, up to the COMMIT: read what it touches, decide each write, write
 //! what has changed. A few statements, however many writes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use ipledger_core::api::{Key, Object};
 use ipledger_core::store::StoreError;
-use serde_json::json;
+use serde_json::{Value, json};
 use sqlx::sqlite::SqliteConnection;
 use sqlx::{Error, Row as _};
 
 use crate::batch::{Batch, Change, Request, Row, Surroundings};
 use crate::options::Options;
 use crate::read::{self, Counters, kind_named, number, stored};
-use crate::schema::{self, ManyRows};
+use crate::schema;
 
 /// One write of a batch.
 pub(crate) struct Decided {
@@ -49,25 +49,9 @@ pub(crate) struct Prepared {
     pub(crate) to: u64,
 }
 
-/// The statements that carry many rows.
-pub(crate) struct Statements {
-    insert_events: ManyRows,
-    put_objects: ManyRows,
-}
-
-impl Statements {
-    pub(crate) fn new() -> Statements {
-        Statements {
-            insert_events: ManyRows::insert_events(),
-            put_objects: ManyRows::put_objects(),
-        }
-    }
-}
-
 /// Runs inside a transaction that holds the write lock. After an error it must be rolled back.
 pub(crate) async fn prepare(
     connection: &mut SqliteConnection,
-    statements: &Statements,
     options: &Options,
     requests: Vec<Request>,
 ) -> Result<Prepared, Error> {
@@ -90,8 +74,8 @@ pub(crate) async fn prepare(
         });
     }
     if !batch.changes.is_empty() {
-        put_events(connection, statements, &batch.changes, around.now.unix()).await?;
-        put_objects(connection, statements, &batch).await?;
+        put_events(connection, &batch.changes, around.now.unix()).await?;
+        put_objects(connection, &batch).await?;
         set_counters(connection, &after(&counters, &batch)).await?;
     }
     Ok(Prepared {
@@ -122,11 +106,7 @@ async fn current(
             continue;
         };
         found.push(Row {
-            key: Key {
-                kind,
-                namespace: row.try_get(1)?,
-                name: row.try_get(2)?,
-            },
+            key: read::key(kind, row, 1)?,
             id: row.try_get(3)?,
             uid: row.try_get(4)?,
             revision: number(row, 5)?,
@@ -138,19 +118,18 @@ async fn current(
 
 async fn put_events(
     connection: &mut SqliteConnection,
-    statements: &Statements,
     mut left: &[Change],
     time: u64,
 ) -> Result<(), Error> {
     while !left.is_empty() {
-        let (rows, sql) = statements.insert_events.next(left.len());
+        let (rows, sql) = schema::INSERT_EVENTS.next(left.len());
         let (now, later) = left.split_at(rows);
         let mut query = sqlx::query(sql);
         for change in now {
             query = query
                 .bind(stored(change.revision))
                 .bind(change.key.kind.name())
-                .bind(change.op.code())
+                .bind(change.op as i64)
                 .bind(change.key.namespace.as_str())
                 .bind(change.key.name.as_str())
                 .bind(stored(time))
@@ -164,11 +143,7 @@ async fn put_events(
     Ok(())
 }
 
-async fn put_objects(
-    connection: &mut SqliteConnection,
-    statements: &Statements,
-    batch: &Batch,
-) -> Result<(), Error> {
+async fn put_objects(connection: &mut SqliteConnection, batch: &Batch) -> Result<(), Error> {
     let gone = batch.to_delete();
     if !gone.is_empty() {
         sqlx::query(schema::DELETE_OBJECTS)
@@ -179,7 +154,7 @@ async fn put_objects(
     let objects: Vec<_> = batch.to_put().collect();
     let mut left = objects.as_slice();
     while !left.is_empty() {
-        let (rows, sql) = statements.put_objects.next(left.len());
+        let (rows, sql) = schema::PUT_OBJECTS.next(left.len());
         let (now, later) = left.split_at(rows);
         let mut query = sqlx::query(sql);
         for (key, object) in now {
@@ -198,30 +173,23 @@ async fn put_objects(
 }
 
 /// The counters that the batch moves.
-fn after(counters: &Counters, batch: &Batch) -> BTreeMap<String, u64> {
+fn after(counters: &Counters, batch: &Batch) -> Value {
     let bytes: usize = batch.changes.iter().map(Change::size).sum();
-    let mut after = BTreeMap::from([
-        (schema::REVISION.to_owned(), batch.revision),
-        (
-            schema::HISTORY_BYTES.to_owned(),
-            counters.history_bytes + bytes as u64,
-        ),
-    ]);
-    after.extend(
-        batch
-            .changes
-            .iter()
-            .map(|change| (change.key.kind.name().to_owned(), change.revision)),
-    );
+    let bytes = counters.history_bytes + bytes as u64;
+    let mut after = json!({schema::REVISION: batch.revision, schema::HISTORY_BYTES: bytes});
+    for change in &batch.changes {
+        after[change.key.kind.name()] = change.revision.into();
+    }
     after
 }
 
+/// `counters` is an object from name to value.
 pub(crate) async fn set_counters(
     connection: &mut SqliteConnection,
-    counters: &BTreeMap<String, u64>,
+    counters: &Value,
 ) -> Result<(), Error> {
     sqlx::query(schema::SET_COUNTERS)
-        .bind(json!(counters).to_string())
+        .bind(counters.to_string())
         .execute(connection)
         .await?;
     Ok(())

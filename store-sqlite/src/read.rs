@@ -5,6 +5,7 @@
 //! looked at after the rest ([`Counters::check_kept`]).
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use futures::TryStreamExt;
 use ipledger_core::api::{Key, Kind, Object, Typed};
@@ -111,16 +112,12 @@ impl Stored {
     }
 
     pub(crate) fn key(&self, kind: Kind) -> Key {
-        Key {
-            kind,
-            namespace: self.name.0.clone(),
-            name: self.name.1.clone(),
-        }
+        Key::new(kind, &self.name.0, &self.name.1)
     }
 
     /// # Errors
     /// Why it cannot be read.
-    pub(crate) fn object(&self, kind: Kind) -> Result<std::sync::Arc<Object>, String> {
+    pub(crate) fn object(&self, kind: Kind) -> Result<Arc<Object>, String> {
         Object::from_stored(&self.key(kind), self.revision, &self.body)
     }
 
@@ -132,7 +129,7 @@ impl Stored {
         {
             return Ok(typed);
         }
-        let object = std::sync::Arc::unwrap_or_clone(self.object(kind)?);
+        let object = Arc::unwrap_or_clone(self.object(kind)?);
         Typed::decode(object).map_err(|e| e.reason)
     }
 }
@@ -254,7 +251,7 @@ pub(crate) async fn events_of_kind(
     kind: Kind,
     (after, up_to): (u64, u64),
     limit: usize,
-) -> Result<Vec<Event>, Error> {
+) -> Result<Vec<Arc<Event>>, Error> {
     let rows = sqlx::query(schema::EVENTS_OF_KIND)
         .bind(kind.name())
         .bind(stored(after))
@@ -262,46 +259,48 @@ pub(crate) async fn events_of_kind(
         .bind(i64::try_from(limit).unwrap_or(i64::MAX))
         .fetch_all(connection)
         .await?;
-    rows.iter()
-        .filter_map(|row| event_from_row(row).transpose())
-        .collect()
+    events_in(&rows)
 }
 
 /// All events after one revision and up to another.
 pub(crate) async fn events(
     connection: &mut SqliteConnection,
     (after, up_to): (u64, u64),
-) -> Result<Vec<Event>, Error> {
+) -> Result<Vec<Arc<Event>>, Error> {
     let rows = sqlx::query(schema::EVENTS)
         .bind(stored(after))
         .bind(stored(up_to))
         .fetch_all(connection)
         .await?;
-    rows.iter()
-        .filter_map(|row| event_from_row(row).transpose())
-        .collect()
+    events_in(&rows)
 }
 
-/// Nothing for an event of a kind or form that only a newer version knows.
-fn event_from_row(row: &SqliteRow) -> Result<Option<Event>, Error> {
-    let (Some(kind), Some(op)) = (kind_named(row.try_get(1)?), Op::from_code(row.try_get(2)?))
-    else {
-        return Ok(None);
-    };
-    let after: Vec<u8> = row.try_get(5)?;
-    let before: Option<Vec<u8>> = row.try_get(6)?;
-    Ok(Some(Event {
-        revision: number(row, 0)?,
-        key: Key {
-            kind,
-            namespace: row.try_get(3)?,
-            name: row.try_get(4)?,
-        },
-        op,
-        size: after.len() + before.as_ref().map_or(0, Vec::len),
-        after: State::raw(after),
-        before: before.map(State::raw),
-    }))
+/// Leaves out the events of a kind or form that only a newer version knows.
+fn events_in(rows: &[SqliteRow]) -> Result<Vec<Arc<Event>>, Error> {
+    let mut events = Vec::with_capacity(rows.len());
+    for row in rows {
+        let (Some(kind), Some(op)) = (kind_named(row.try_get(1)?), Op::from_code(row.try_get(2)?))
+        else {
+            continue;
+        };
+        let after: Vec<u8> = row.try_get(5)?;
+        let before: Option<Vec<u8>> = row.try_get(6)?;
+        events.push(Arc::new(Event {
+            revision: number(row, 0)?,
+            key: key(kind, row, 3)?,
+            op,
+            size: after.len() + before.as_ref().map_or(0, Vec::len),
+            after: State::raw(after),
+            before: before.map(State::raw),
+        }));
+    }
+    Ok(events)
+}
+
+/// The key whose namespace is in this column, and whose name is in the next one.
+pub(crate) fn key(kind: Kind, row: &SqliteRow, column: usize) -> Result<Key, Error> {
+    let text = |column| row.try_get::<String, _>(column);
+    Ok(Key::new(kind, text(column)?, text(column + 1)?))
 }
 
 /// The kind of this name.

@@ -1,7 +1,7 @@
 //! The tables, the way from each schema to the next, and every statement, so that one test can ask
 //! SQLite how it would run each of them.
 
-use std::fmt::Write as _;
+use std::sync::LazyLock;
 
 use sqlx::{AssertSqlSafe, SqlSafeStr, SqlStr};
 
@@ -156,35 +156,28 @@ pub(crate) const ROWS: [usize; 4] = [1, 8, 64, 256];
 /// One multi-row statement for each size of [`ROWS`].
 pub(crate) struct ManyRows([(usize, SqlStr); ROWS.len()]);
 
+/// Inserts events.
+pub(crate) static INSERT_EVENTS: LazyLock<ManyRows> = LazyLock::new(|| {
+    let insert =
+        "INSERT INTO events (revision, kind, op, namespace, name, time, previous, body, before)";
+    ManyRows::new(insert, 9, "")
+});
+
+/// Inserts objects or replaces them by name.
+pub(crate) static PUT_OBJECTS: LazyLock<ManyRows> = LazyLock::new(|| {
+    let insert = "INSERT INTO objects (kind, namespace, name, uid, revision, body)";
+    let replace = " ON CONFLICT (kind, namespace, name) DO UPDATE \
+         SET uid = excluded.uid, revision = excluded.revision, body = excluded.body";
+    ManyRows::new(insert, 6, replace)
+});
+
 impl ManyRows {
-    /// Inserts events: revision, kind, op, namespace, name, time, previous, body, before.
-    pub(crate) fn insert_events() -> ManyRows {
-        ManyRows::new(
-            "INSERT INTO events (revision, kind, op, namespace, name, time, previous, body, before)",
-            9,
-            "",
-        )
-    }
-
-    /// Inserts objects or replaces them by name: kind, namespace, name, uid, revision, body.
-    pub(crate) fn put_objects() -> ManyRows {
-        ManyRows::new(
-            "INSERT INTO objects (kind, namespace, name, uid, revision, body)",
-            6,
-            " ON CONFLICT (kind, namespace, name) DO UPDATE \
-             SET uid = excluded.uid, revision = excluded.revision, body = excluded.body",
-        )
-    }
-
     fn new(insert: &str, columns: usize, tail: &str) -> ManyRows {
         let row = format!("({})", vec!["?"; columns].join(", "));
         ManyRows(ROWS.map(|rows| {
-            let mut sql = insert.to_owned();
             let values = vec![row.as_str(); rows].join(", ");
-            let _ = write!(
-                sql,
-                " SELECT * FROM (VALUES {values}) WHERE column1 IS NOT NULL{tail}"
-            );
+            let sql =
+                format!("{insert} SELECT * FROM (VALUES {values}) WHERE column1 IS NOT NULL{tail}");
             (rows, AssertSqlSafe(sql).into_sql_str())
         }))
     }
@@ -279,8 +272,7 @@ mod tests {
 
     #[test]
     fn a_batch_is_cut_into_few_statements() {
-        let statements = ManyRows::put_objects();
-        let takes = |left| statements.next(left).0;
+        let takes = |left| PUT_OBJECTS.next(left).0;
         assert_eq!(
             [1, 2, 8, 9, 64, 65, 256, 257, 512].map(takes),
             [1, 2, 8, 9, 64, 65, 256, 256, 256]

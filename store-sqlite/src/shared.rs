@@ -1,6 +1,6 @@
 //! What the store, its tasks and its watches have in common, and the small reads on it.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::store::{ReadAt, Revision, StoreError};
@@ -8,7 +8,7 @@ use ipledger_core::store::{ReadAt, Revision, StoreError};
 use crate::error::{closed, unavailable};
 use crate::feed::Feed;
 use crate::identity::Identity;
-use crate::options::{Counters, Options};
+use crate::options::{Options, Stats};
 use crate::read;
 use crate::readers::Readers;
 
@@ -16,7 +16,7 @@ pub(crate) struct Shared {
     pub(crate) options: Options,
     pub(crate) readers: Readers,
     pub(crate) feed: Feed,
-    pub(crate) stats: Counters,
+    pub(crate) stats: Mutex<Stats>,
     pub(crate) identity: Arc<Identity>,
 }
 
@@ -30,6 +30,10 @@ pub(crate) async fn apart<T: Send + 'static>(
 }
 
 impl Shared {
+    pub(crate) fn stats(&self) -> MutexGuard<'_, Stats> {
+        self.stats.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn fail(&self, error: &sqlx::Error) -> StoreError {
         match self.identity.known() {
             Ok(()) => unavailable(self.readers.path(), error),

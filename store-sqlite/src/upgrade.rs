@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
+use sqlx::AssertSqlSafe;
 use sqlx::sqlite::SqliteConnection;
-use sqlx::{AssertSqlSafe, Row};
 
 use crate::open::{OpenError, failure};
 use crate::schema;
@@ -20,18 +20,13 @@ pub(crate) async fn identify(
     connection: &mut SqliteConnection,
     steps: &[&str],
 ) -> Result<i64, OpenError> {
-    let fail = |e: sqlx::Error| failure(path, &e);
-    let mut pragma = async |sql: &'static str| -> Result<i64, sqlx::Error> {
-        sqlx::query(sql)
-            .fetch_one(&mut *connection)
-            .await?
-            .try_get(0)
+    let mut pragma = async |sql: &'static str| -> Result<i64, OpenError> {
+        let value = sqlx::query_scalar(sql).fetch_one(&mut *connection).await;
+        value.map_err(|e| failure(path, &e))
     };
-    let id = pragma("PRAGMA application_id").await.map_err(fail)?;
-    let version = pragma("PRAGMA user_version").await.map_err(fail)?;
-    let tables = pragma("SELECT count(*) FROM sqlite_schema")
-        .await
-        .map_err(fail)?;
+    let id = pragma("PRAGMA application_id").await?;
+    let version = pragma("PRAGMA user_version").await?;
+    let tables = pragma("SELECT count(*) FROM sqlite_schema").await?;
     if id == 0 && tables == 0 {
         return Ok(schema::EMPTY);
     }
@@ -92,7 +87,7 @@ pub(crate) async fn upgrade(
 
 #[cfg(test)]
 mod tests {
-    use sqlx::{ConnectOptions as _, Connection as _};
+    use sqlx::{ConnectOptions as _, Connection as _, Row as _};
 
     use super::*;
     use crate::open::open_with;

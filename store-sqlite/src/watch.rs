@@ -233,7 +233,7 @@ async fn events(
         Some(last) if events.len() == CHUNK => last.revision,
         _ => up_to,
     };
-    Ok((events.into_iter().map(Arc::new).collect(), end))
+    Ok((events, end))
 }
 
 /// Whether every event of a kind after a revision was in the history a moment ago, when it was

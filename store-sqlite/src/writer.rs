@@ -4,7 +4,6 @@
 //! Callers only send a request and wait; a caller that gives up changes nothing here.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use ipledger_core::api::Object;
@@ -15,7 +14,7 @@ use tokio::time::Instant;
 use crate::batch::Request;
 use crate::compact::Compactor;
 use crate::error::{Fault, disk_advice, unavailable};
-use crate::prepare::{Prepared, Statements, prepare};
+use crate::prepare::{Prepared, prepare};
 use crate::session::{Session, run};
 use crate::shared::Shared;
 
@@ -43,7 +42,6 @@ pub(crate) struct Writer {
     session: Session,
     queue: mpsc::Receiver<Command>,
     compactor: Compactor,
-    statements: Statements,
     /// The revision after the last batch.
     last: u64,
     contended_until: Option<Instant>,
@@ -69,7 +67,6 @@ impl Writer {
             shared,
             session,
             queue,
-            statements: Statements::new(),
             last: revision,
             contended_until: None,
         }
@@ -153,7 +150,7 @@ impl Writer {
     ) -> Result<Vec<Result<Object, StoreError>>, StoreError> {
         let shared = &self.shared;
         let prepared = match self.session.begin(shared.options.busy_timeout).await {
-            Ok(connection) => prepare(connection, &self.statements, &shared.options, requests)
+            Ok(connection) => prepare(connection, &shared.options, requests)
                 .await
                 .map(|prepared| (prepared, connection)),
             Err(e) => Err(e),
@@ -193,8 +190,8 @@ impl Writer {
             let unknown = decided.into_iter().map(|d| Err(d.unknown(&e, advice)));
             return Ok(unknown.collect());
         }
-        shared.stats.writes.fetch_add(changes.len() as u64, Relaxed);
-        shared.stats.commits.fetch_add(1, Relaxed);
+        shared.stats().writes += changes.len() as u64;
+        shared.stats().commits += 1;
         let events = changes
             .into_iter()
             .map(|change| Arc::new(change.into_event()));
