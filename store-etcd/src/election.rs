@@ -61,21 +61,18 @@ impl Candidate {
     /// Tries once; `Err` inside says who or what stands in the way.
     async fn attempt(&self) -> Result<Result<Box<dyn Term>, String>, Failure> {
         let attempt = match self.inner.server {
-            Server::Etcd => lead(&self.inner, &self.name, self.first.load(Relaxed), false).await,
-            Server::Kine => match self.inner.importing().await {
-                Ok(None) => {
+            Server::Etcd => lead(&self.inner, &self.name, self.first.load(Relaxed), false).await?,
+            Server::Kine => match self.inner.importing().await? {
+                None => {
                     let inner = Arc::clone(&self.inner);
                     return Ok(Ok(Box::new(Unlimited { inner })));
                 }
-                Ok(Some(by)) => Ok(Attempt::Importing(by)),
-                Err(failure) => Err(failure),
+                Some(by) => Attempt::Importing(by),
             },
         };
-        if attempt.is_ok() {
-            self.first.store(false, Relaxed);
-        }
-        attempt.map(|attempt| match attempt {
-            Attempt::Won(lease) => Ok(Box::new(lease) as Box<dyn Term>),
+        self.first.store(false, Relaxed);
+        Ok(match attempt {
+            Attempt::Won(lease) => Ok(Box::new(lease)),
             Attempt::Led(by) => Err(format!("{by} leads")),
             Attempt::Importing(by) => Err(importing(&by)),
         })
@@ -219,15 +216,8 @@ impl Lease {
         let txn = Txn::new()
             .when(when)
             .and_then([TxnOp::put(leader, name, Some(options))]);
-        let call = |mut client: Client| {
-            let txn = txn.clone();
-            async move {
-                let answer = client.txn(txn).await?;
-                let revision = answer.header().map_or(0, |h| kv::revision(h.revision()));
-                Ok(answer.succeeded().then_some(revision))
-            }
-        };
-        self.inner.members.call(Call::Write, call).await
+        let (answer, revision) = kv::transact(&self.inner.members, txn).await?;
+        Ok(answer.succeeded().then_some(revision))
     }
 
     /// Prolongs the lease; `Err` inside says why it is over.

@@ -167,7 +167,7 @@ fn outcome(answer: &TxnResponse, revision: u64) -> Swap {
 }
 
 /// The answer, and the revision that the transaction was or would have been written under.
-async fn transact(members: &Members, txn: Txn) -> Result<(TxnResponse, u64), Failure> {
+pub(crate) async fn transact(members: &Members, txn: Txn) -> Result<(TxnResponse, u64), Failure> {
     members
         .call(Call::Write, |mut client: Client| {
             let txn = txn.clone();

@@ -1,8 +1,5 @@
 use std::fmt;
-use std::sync::Arc;
-use std::time::{Duration, SystemTime};
-
-use ipledger_core::api::Timestamp;
+use std::time::Duration;
 
 /// How to reach etcd, and how an [`EtcdStore`](crate::EtcdStore) works with it.
 #[derive(Clone)]
@@ -30,8 +27,6 @@ pub struct Options {
     pub max_object_bytes: usize,
     /// How long a leader that is gone keeps its place. etcd makes it a few seconds at least.
     pub lease_ttl: Duration,
-    /// The clock, for creation and deletion times.
-    pub now: Arc<dyn Fn() -> Timestamp + Send + Sync>,
 }
 
 /// A user of etcd.
@@ -76,7 +71,6 @@ impl Options {
             probe_interval: Duration::from_secs(2),
             lease_ttl: Duration::from_secs(8),
             max_object_bytes: (1_536 - 16) * 1_024,
-            now: Arc::new(|| Timestamp::from(SystemTime::now())),
         }
     }
 

@@ -197,7 +197,7 @@ impl Follower {
                     let Ok(room) = self.room.clone().acquire_many_owned(units(size)).await else {
                         return;
                     };
-                    let _ = self.queue.send((Ok(event), Some(room)));
+                    let _ = self.send(event, Some(room));
                 }
             }
         }
@@ -234,9 +234,7 @@ impl Follower {
     async fn one_watch(&mut self, member: usize) -> End {
         match kv::check_revision(&self.inner.members, &self.range.first, self.position).await {
             Ok(_) => {}
-            Err(Failure::Compacted) => {
-                return End::Failed(Failure::Compacted.of_read(&self.kind()));
-            }
+            Err(Failure::Compacted) => return self.compacted(),
             Err(Failure::Future) => {
                 return End::Failed(StoreError::Expired {
                     reason: format!("etcd was set back to before revision {}", self.position),
@@ -255,10 +253,8 @@ impl Follower {
             Ok(Err(reason)) => return End::Broken(reason),
             Err(_) => return End::Broken(format!("no watch within {patience:?}")),
         };
-        match self.read(watch).await {
-            Ok(never) => match never {},
-            Err(end) => end,
-        }
+        let Err(end) = self.read(watch).await;
+        end
     }
 
     async fn open(&mut self, member: usize) -> Result<EtcdWatch, String> {
@@ -328,7 +324,7 @@ impl Follower {
 
     fn take(&mut self, answer: &WatchResponse) -> Result<(), End> {
         if answer.compact_revision() > 0 {
-            return Err(End::Failed(Failure::Compacted.of_read(&self.kind())));
+            return Err(self.compacted());
         }
         if answer.canceled() {
             return Err(End::Broken(format!(
@@ -410,9 +406,7 @@ impl Follower {
             .try_acquire_many_owned(units(size))
             .map_err(|_| End::Full)?;
         if let Some(event) = self.events.event(change)? {
-            self.queue
-                .send((Ok(event), Some(room)))
-                .map_err(|_| End::Over)?;
+            self.send(event, Some(room))?;
         }
         Ok(())
     }
@@ -433,10 +427,7 @@ impl Follower {
         }
         let room = self.room.clone().try_acquire_owned();
         let room = room.map_err(|_| End::Full)?;
-        let bookmark = WatchEvent::Bookmark(Revision(self.position));
-        self.queue
-            .send((Ok(bookmark), Some(room)))
-            .map_err(|_| End::Over)?;
+        self.send(WatchEvent::Bookmark(Revision(self.position)), Some(room))?;
         self.told = self.position;
         Ok(())
     }
@@ -451,8 +442,11 @@ impl Follower {
     fn sync(&mut self, revision: u64) -> Result<(), End> {
         self.sync_at = None;
         self.told = revision;
-        let synced = WatchEvent::Synced(Revision(revision));
-        self.queue.send((Ok(synced), None)).map_err(|_| End::Over)
+        self.send(WatchEvent::Synced(Revision(revision)), None)
+    }
+
+    fn send(&self, event: WatchEvent, room: Option<OwnedSemaphorePermit>) -> Result<(), End> {
+        self.queue.send((Ok(event), room)).map_err(|_| End::Over)
     }
 
     fn key(&self, key: &[u8]) -> Option<Key> {
@@ -463,9 +457,8 @@ impl Follower {
         parsed
     }
 
-    /// What errors of the whole watch are about.
-    fn kind(&self) -> Key {
-        Key::cluster(self.events.filter.kind, "")
+    fn compacted(&self) -> End {
+        End::Failed(Failure::Compacted.of_read(&Key::cluster(self.events.filter.kind, "")))
     }
 }
 

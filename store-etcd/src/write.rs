@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::SystemTime;
 
 use futures::future::join;
 use ipledger_core::api::{Key, Object};
@@ -20,9 +21,8 @@ const TRIES: usize = 100;
 enum Decision {
     /// Nothing.
     Keep(Object),
-    Store(Object),
-    /// Store the object with a deletion mark. It is not measured: one at the limit must be deletable.
-    Mark(Object),
+    /// Store the object, if it has at most so many bytes.
+    Store(Object, usize),
     /// Take the object away; this is its last state.
     Bury(Object),
 }
@@ -75,7 +75,7 @@ impl Inner {
     fn born(&self, object: Object) -> Result<New, StoreError> {
         let birth = Birth {
             uid: uuid::Uuid::now_v7().to_string(),
-            now: (self.options.now)(),
+            now: SystemTime::now().into(),
         };
         let mut object = rules::create(object, birth)?;
         let bytes = value::of_object(&mut object, self.options.max_object_bytes)?;
@@ -155,7 +155,7 @@ impl Inner {
             // After a swap that was lost to another writer this says `Conflict`.
             Value::Object(current) => Ok(match rules::update(current, new.clone(), part)? {
                 Outcome::Unchanged => Decision::Keep(Object::clone(current)),
-                Outcome::Write(next) => Decision::Store(next),
+                Outcome::Write(next) => Decision::Store(next, self.options.max_object_bytes),
                 Outcome::Remove(last) => Decision::Bury(last),
             }),
             Value::Unreadable { reason, .. } => Err(StoreError::corrupt(&key, reason)),
@@ -169,11 +169,12 @@ impl Inner {
         key: &Key,
         preconditions: &Preconditions,
     ) -> Result<Deletion, StoreError> {
-        let now = (self.options.now)();
+        let now = SystemTime::now().into();
         let decide = |value: &Value, revision| match value {
             Value::Object(current) => Ok(match rules::delete(current, preconditions, now)? {
                 Outcome::Unchanged => Decision::Keep(Object::clone(current)),
-                Outcome::Write(marked) => Decision::Mark(marked),
+                // Not measured: an object at the limit must be deletable.
+                Outcome::Write(marked) => Decision::Store(marked, usize::MAX),
                 Outcome::Remove(last) => Decision::Bury(last),
             }),
             Value::Unreadable { uid, .. } => {
@@ -233,20 +234,10 @@ impl Inner {
         expected: u64,
         decision: Decision,
     ) -> Result<Result<Object, Option<Raw>>, StoreError> {
-        let (object, bytes, is_grave) = match decision {
+        let (bytes, object, is_grave) = match decision {
             Decision::Keep(object) => return Ok(Ok(object)),
-            Decision::Store(mut next) => {
-                let bytes = value::of_object(&mut next, self.options.max_object_bytes)?;
-                (next, bytes, false)
-            }
-            Decision::Mark(mut next) => {
-                let bytes = value::of_object(&mut next, usize::MAX)?;
-                (next, bytes, false)
-            }
-            Decision::Bury(mut last) => {
-                let bytes = value::of_grave(&mut last)?;
-                (last, bytes, true)
-            }
+            Decision::Store(mut next, limit) => (value::of_object(&mut next, limit)?, next, false),
+            Decision::Bury(mut last) => (value::of_grave(&mut last)?, last, true),
         };
         let revision = match self.put(key, expected, &bytes).await? {
             Swap::Done(revision) => revision,

@@ -1,9 +1,11 @@
 //! One request and its answer. No request is ever sent twice from here: a write that is repeated
 //! would meet its own first success.
 
+use std::iter::successors;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use bytes::Bytes;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{Method, Request, Response};
 use http_body_util::BodyExt as _;
@@ -55,10 +57,7 @@ impl Caller {
         body: Option<Vec<u8>>,
     ) -> Result<Value, Failure> {
         let answer = async {
-            self.pause.wait(self.timeout).await?;
-            let response = self.send(method, path, body).await?;
-            let bytes = response.into_body().collect().await;
-            let bytes = bytes.map_err(|e| Failure::Unknown(chain(&e)))?.to_bytes();
+            let bytes = whole(self.send(method, path, body).await?.into_body()).await?;
             serde_json::from_slice(&bytes)
                 .map_err(|e| Failure::Unknown(format!("the answer cannot be read: {e}")))
         };
@@ -71,10 +70,7 @@ impl Caller {
 
     /// Sends a request whose answer comes bit by bit.
     pub(crate) async fn stream(&self, path: String) -> Result<Body, Failure> {
-        let response = async {
-            self.pause.wait(self.timeout).await?;
-            self.send(Method::GET, path, None).await
-        };
+        let response = self.send(Method::GET, path, None);
         Ok(self.bounded(response).await?.into_body())
     }
 
@@ -84,6 +80,7 @@ impl Caller {
         path: String,
         body: Option<Vec<u8>>,
     ) -> Result<Response<Body>, Failure> {
+        self.pause.wait(self.timeout).await?;
         let content = match method {
             Method::PATCH => "application/json-patch+json",
             _ => "application/json",
@@ -100,9 +97,7 @@ impl Caller {
             return Ok(response);
         }
         let (head, body) = response.into_parts();
-        let bytes = body.collect().await;
-        let bytes = bytes.map_err(|e| Failure::Unknown(chain(&e)))?.to_bytes();
-        let status = Status::read(head.status, &bytes);
+        let status = Status::read(head.status, &whole(body).await?);
         if let Some(length) = pause::asked(&head.headers, &status, SystemTime::now()) {
             self.pause.begin(length);
         }
@@ -122,6 +117,13 @@ impl Caller {
     }
 }
 
+async fn whole(body: Body) -> Result<Bytes, Failure> {
+    let collected = body.collect().await;
+    Ok(collected
+        .map_err(|e| Failure::Unknown(chain(&e)))?
+        .to_bytes())
+}
+
 fn of_client(error: kube::Error) -> Failure {
     let reason = chain(&error);
     match error {
@@ -133,26 +135,19 @@ fn of_client(error: kube::Error) -> Failure {
 
 /// Whether there was no connection on which anything could have been sent.
 fn was_not_connected(error: &(dyn std::error::Error + 'static)) -> bool {
-    let mut next = Some(error);
-    while let Some(error) = next {
-        if let Some(error) = error.downcast_ref::<hyper_util::client::legacy::Error>() {
-            return error.is_connect();
-        }
-        next = error.source();
-    }
-    false
+    successors(Some(error), |error| error.source())
+        .find_map(|error| error.downcast_ref::<hyper_util::client::legacy::Error>())
+        .is_some_and(|error| error.is_connect())
 }
 
 /// An error with what is behind it, which the client libraries leave out.
 pub(crate) fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
-    let mut next = error.source();
-    while let Some(cause) = next {
+    for cause in successors(error.source(), |cause| cause.source()) {
         let cause_text = cause.to_string();
         if !text.contains(&cause_text) {
             text = format!("{text}: {cause_text}");
         }
-        next = cause.source();
     }
     text
 }

@@ -136,13 +136,8 @@ impl Follower {
 
     /// The server has shown everything up to here; `None`: it shows nothing for now.
     fn shows(&self, revision: Option<Revision>) {
-        let WatchOptions {
-            namespace,
-            labels,
-            fields,
-            ..
-        } = &self.options;
-        if namespace.is_none() && *labels == Default::default() && *fields == Default::default() {
+        let options = &self.options;
+        if options.namespace.is_none() && options.labels.is_empty() && options.fields.is_empty() {
             self.inner.shown(self.kind).send_replace(revision);
         }
     }
@@ -166,11 +161,9 @@ impl Follower {
                 End::Over => return,
                 End::Again if self.position > before || began.elapsed() >= BRIEF => {
                     wait = FIRST_WAIT;
+                    continue;
                 }
-                End::Again => {
-                    sleep(wait).await;
-                    wait = (wait * 2).min(LONGEST_WAIT);
-                }
+                End::Again => {}
                 End::Failed(e) => {
                     let _ = self.queue.send(Err(e)).await;
                     return;
@@ -181,10 +174,10 @@ impl Follower {
                     if self.position > before {
                         wait = FIRST_WAIT;
                     }
-                    sleep(wait).await;
-                    wait = (wait * 2).min(LONGEST_WAIT);
                 }
             }
+            sleep(wait).await;
+            wait = (wait * 2).min(LONGEST_WAIT);
         }
     }
 

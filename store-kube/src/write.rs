@@ -74,20 +74,21 @@ impl Inner {
         let Some(seen) = object.revision().filter(|r| r.0 > 0) else {
             return Err(self.explained(object, part, None).await);
         };
+        let limit = self.options.max_object_bytes;
         let (method, path, body) = match part {
             Part::Main => {
-                let body = rules::check_size(&wire::main_part(&object), self.limit())?;
+                let body = rules::check_size(&wire::main_part(&object), limit)?;
                 (Method::PUT, path, body)
             }
             Part::Status => {
-                rules::check_size(&object, self.limit())?;
+                rules::check_size(&object, limit)?;
                 let patch = bytes(&wire::status_patch(&object));
                 (Method::PATCH, format!("{path}/status"), patch)
             }
         };
         let path = self.writing(path);
         self.until_shown(key.kind, seen).await;
-        let mut stored = match self.caller.call(method, path, Some(body)).await {
+        let stored = match self.caller.call(method, path, Some(body)).await {
             Ok(value) => written(&key, value)?,
             Err(Failure::Refused(status)) if [404, 409, 422].contains(&status.code) => {
                 return Err(self.explained(object, part, Some(status)).await);
@@ -95,8 +96,7 @@ impl Inner {
             Err(failure) => return Err(failure.of_write(&key)),
         };
         if stored.metadata.is_deleting() && stored.metadata.finalizers.is_empty() {
-            let revision = self.revision_of_deletion(&stored, seen).await?;
-            stored.metadata.resource_version = Some(revision);
+            return self.gone(stored, seen).await;
         }
         Ok(stored)
     }
@@ -132,9 +132,9 @@ impl Inner {
                     if !left.metadata.finalizers.is_empty() {
                         return Ok(Deletion::Finalizing(left));
                     }
-                    return self.gone(current, seen).await;
+                    return self.gone(current, seen).await.map(Deletion::Gone);
                 }
-                Ok(_) => return self.gone(current, seen).await,
+                Ok(_) => return self.gone(current, seen).await.map(Deletion::Gone),
                 Err(Failure::Refused(status)) if status.code == 409 => {}
                 Err(failure) => return Err(failure.of_write(key)),
             }
@@ -142,20 +142,10 @@ impl Inner {
         Err(busy(key))
     }
 
-    async fn gone(&self, mut last: Object, seen: Revision) -> Result<Deletion, StoreError> {
-        let revision = self.revision_of_deletion(&last, seen).await?;
-        last.metadata.resource_version = Some(revision);
-        Ok(Deletion::Gone(last))
-    }
-
-    /// The revision under which an object was taken away after it was seen. The server does not
+    /// An object with the revision under which it was taken away after it was seen. The server does not
     /// answer with it, but tells it to whoever watches. If the history no longer reaches back that
     /// far, the last revision of all is as good: everything up to it includes the deletion.
-    async fn revision_of_deletion(
-        &self,
-        object: &Object,
-        seen: Revision,
-    ) -> Result<Revision, StoreError> {
+    async fn gone(&self, mut object: Object, seen: Revision) -> Result<Object, StoreError> {
         let key = object.key();
         let told = self.deletion_after(&key, &object.metadata.uid, seen);
         let told = tokio::time::timeout(self.options.request_timeout, told).await;
@@ -163,10 +153,12 @@ impl Inner {
             Some(revision) => Ok(revision),
             None => self.committed(key.kind).await,
         };
-        revision.map_err(|e| StoreError::OutcomeUnknown {
+        let revision = revision.map_err(|e| StoreError::OutcomeUnknown {
             reason: format!("it is deleted, but under which revision could not be read: {e}"),
             key,
-        })
+        })?;
+        object.metadata.resource_version = Some(revision);
+        Ok(object)
     }
 
     async fn deletion_after(&self, key: &Key, uid: &str, seen: Revision) -> Option<Revision> {
@@ -216,10 +208,6 @@ impl Inner {
     fn writing(&self, path: String) -> String {
         let query = Query::new(path).with("fieldManager", &self.options.field_manager);
         query.into_path()
-    }
-
-    fn limit(&self) -> usize {
-        self.options.max_object_bytes
     }
 }
 
