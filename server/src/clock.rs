@@ -6,6 +6,11 @@ use async_trait::async_trait;
 use ipledger_core::api::Timestamp;
 use ipledger_core::runtime::Clock;
 
+/// The wall clock.
+pub(crate) fn now() -> Timestamp {
+    Timestamp::from(SystemTime::now())
+}
+
 /// Time as the operating system tells it.
 #[derive(Clone, Copy, Debug)]
 pub struct SystemClock {
@@ -30,7 +35,7 @@ impl Default for SystemClock {
 #[async_trait]
 impl Clock for SystemClock {
     fn now(&self) -> Timestamp {
-        Timestamp::from(SystemTime::now())
+        now()
     }
 
     fn monotonic(&self) -> Duration {

@@ -4,8 +4,8 @@
 mod long_head;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::future::Future;
-use std::net::{IpAddr, SocketAddr};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::task::{Context, Poll};
@@ -17,11 +17,11 @@ use axum::serve::Listener;
 use hyper::body::Incoming;
 use hyper::rt::{Sleep, Timer};
 use hyper::server::conn::http1;
-use hyper::service::Service;
+use hyper::service::{Service, service_fn};
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{oneshot, watch as flag};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -30,6 +30,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::access::fingerprint;
 use crate::api::Peer;
+use crate::serve::ServeError;
 use long_head::Explained;
 
 /// How long the rest of a request may still take to arrive once the server stops: those who wait for
@@ -78,6 +79,57 @@ impl Routes {
             false => self.elsewhere.clone(),
         }
     }
+}
+
+/// Listens where only this machine can ask: callers cannot be told apart yet.
+pub(crate) fn bind_locally(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
+    match listen.ip().is_loopback() {
+        true => bind(listen),
+        false => Err(ServeError::NotLoopback { listen }),
+    }
+}
+
+/// As [`TcpListener::bind`], whose backlog of 128 is too short for the connections that an import opens at once.
+fn listener_on(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = match address {
+        SocketAddr::V4(_) => TcpSocket::new_v4()?,
+        SocketAddr::V6(_) => TcpSocket::new_v6()?,
+    };
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(1_024)
+}
+
+/// Listens; port 0 takes a free one. `[::]` means every address of this machine, also where there is
+/// no IPv6.
+pub(crate) fn bind(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
+    let failed = |source| ServeError::Bind { listen, source };
+    let listener = match listener_on(listen) {
+        Err(error) => match without_ipv6(listen, &error) {
+            Some(instead) => {
+                tracing::warn!(
+                    "there is no IPv6 here ({error}): {instead} is listened on instead of {listen}"
+                );
+                listener_on(instead)
+            }
+            None => Err(error),
+        },
+        bound => bound,
+    };
+    let listener = listener.map_err(failed)?;
+    let address = listener.local_addr().map_err(failed)?;
+    Ok((listener, address))
+}
+
+/// `socket` and `bind` say so on Linux where the kernel has no IPv6.
+const EAFNOSUPPORT: i32 = 97;
+
+/// What is to be listened on if every address was meant and those of IPv6 cannot be had.
+fn without_ipv6(listen: SocketAddr, error: &io::Error) -> Option<SocketAddr> {
+    let no_ipv6 = error.raw_os_error() == Some(EAFNOSUPPORT)
+        || error.kind() == io::ErrorKind::AddrNotAvailable;
+    let every = listen.is_ipv6() && listen.ip().is_unspecified();
+    (every && no_ipv6).then(|| (Ipv4Addr::UNSPECIFIED, listen.port()).into())
 }
 
 /// Serves until the flag is true, and every request that has arrived by then is answered.
@@ -190,23 +242,6 @@ async fn secure(
         .ok()
 }
 
-/// The routes, which are told who is at the other end.
-struct WithPeer {
-    routes: TowerToHyperService<Router>,
-    peer: Peer,
-}
-
-impl Service<Request<Incoming>> for WithPeer {
-    type Response = <TowerToHyperService<Router> as Service<Request<Incoming>>>::Response;
-    type Error = <TowerToHyperService<Router> as Service<Request<Incoming>>>::Error;
-    type Future = <TowerToHyperService<Router> as Service<Request<Incoming>>>::Future;
-
-    fn call(&self, mut request: Request<Incoming>) -> Self::Future {
-        request.extensions_mut().insert(self.peer.clone());
-        self.routes.call(request)
-    }
-}
-
 async fn answer(
     socket: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: Peer,
@@ -221,10 +256,11 @@ async fn answer(
     })
     .header_read_timeout(ARRIVAL_AT_STOP)
     .max_buf_size(BUFFER);
-    let service = WithPeer {
-        routes: TowerToHyperService::new(routes),
-        peer,
-    };
+    let routes = TowerToHyperService::new(routes);
+    let service = service_fn(move |mut request: Request<Incoming>| {
+        request.extensions_mut().insert(peer.clone());
+        routes.call(request)
+    });
     let mut socket = Explained::new(socket);
     let mut connection = http.serve_connection(TokioIo::new(&mut socket), service);
     let ended = tokio::select! {
@@ -332,6 +368,28 @@ mod tests {
             answers.push(answer);
         }
         answers
+    }
+
+    #[test]
+    fn every_address_is_those_of_ipv4_where_there_is_no_ipv6() {
+        let no_ipv6 = io::Error::from_raw_os_error(EAFNOSUPPORT);
+        assert!(
+            no_ipv6.to_string().contains("family not supported"),
+            "{no_ipv6}"
+        );
+        let instead = |listen: &str, error: &io::Error| {
+            let instead = without_ipv6(listen.parse().unwrap(), error);
+            instead.map(|address| address.to_string())
+        };
+        let every = Some("0.0.0.0:8080".to_owned());
+        assert_eq!(instead("[::]:8080", &no_ipv6), every);
+        let none = io::Error::from(io::ErrorKind::AddrNotAvailable);
+        assert_eq!(instead("[::]:8080", &none), every);
+        // Whoever asks for one address gets that one or none.
+        assert_eq!(instead("[::1]:8080", &none), None);
+        assert_eq!(instead("0.0.0.0:8080", &none), None);
+        let taken = io::Error::from(io::ErrorKind::AddrInUse);
+        assert_eq!(instead("[::]:8080", &taken), None);
     }
 
     #[test]

@@ -17,7 +17,6 @@ mod provider_driver;
 mod range_driver;
 
 use std::convert::Infallible;
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,7 +30,9 @@ use ipledger_core::runtime::{
 use ipledger_core::store::Store;
 use ipledger_drivers::association::Pin;
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::watch as flag;
 
+use crate::connections::stopped;
 use crate::metrics::{Metrics, Role};
 pub(crate) use namespaces::{CONTENT, is_content};
 #[cfg(feature = "kube")]
@@ -52,7 +53,7 @@ pub struct Component {
     /// Its name in logs and metrics.
     pub(crate) name: &'static str,
     /// Its name in `metadata.managedFields` on Kubernetes.
-    #[cfg(feature = "kube")]
+    #[cfg_attr(not(feature = "kube"), allow(dead_code))]
     pub(crate) field_manager: &'static str,
     /// Begins it anew, with an empty view.
     begin: &'static (dyn Fn(&Beginning<'_>) -> Arc<dyn Working> + Sync),
@@ -198,14 +199,11 @@ impl Controllers {
     ///
     /// # Errors
     /// A controller has failed.
-    pub(crate) async fn run<F>(self, stopped: impl Fn() -> F) -> Result<(), String>
-    where
-        F: Future<Output = ()> + Send,
-    {
+    pub(crate) async fn run(self, stop: flag::Receiver<bool>) -> Result<(), String> {
         // Taken before there is anything to resync: without it the signal would end the process.
         let mut resync = signal(SignalKind::user_defined1()).map_err(|e| e.to_string())?;
         let Some(election) = &self.election else {
-            return self.work(&stopped, &mut resync).await;
+            return self.work(&stop, &mut resync).await;
         };
         loop {
             let waiting = |reason: &str| {
@@ -214,12 +212,12 @@ impl Controllers {
             };
             let mut term: Box<dyn Term> = tokio::select! {
                 biased;
-                () = stopped() => return Ok(()),
+                () = stopped(stop.clone()) => return Ok(()),
                 term = election.win(&waiting) => term,
             };
             tracing::info!("this server leads: its controllers work");
             let ended = tokio::select! {
-                ended = self.work(&stopped, &mut resync) => Some(ended),
+                ended = self.work(&stop, &mut resync) => Some(ended),
                 reason = term.over() => {
                     tracing::warn!("this server does not lead any more, its controllers are cut off: {reason}");
                     None
@@ -234,10 +232,7 @@ impl Controllers {
     }
 
     /// Runs new controllers until the stop.
-    async fn work<F>(&self, stopped: &impl Fn() -> F, resync: &mut Signal) -> Result<(), String>
-    where
-        F: Future<Output = ()> + Send,
-    {
+    async fn work(&self, stop: &flag::Receiver<bool>, resync: &mut Signal) -> Result<(), String> {
         let progress = Progress::new();
         let begin = |component: &Component| {
             (component.begin)(&Beginning {
@@ -256,7 +251,9 @@ impl Controllers {
             }
             std::future::pending::<Infallible>().await
         };
-        let running = all.iter().map(|one| Arc::clone(one).run(stopped().boxed()));
+        let running = all
+            .iter()
+            .map(|one| Arc::clone(one).run(stopped(stop.clone()).boxed()));
         let work = informer.during(try_join_all(running));
         let ended = tokio::select! {
             ended = work => ended,

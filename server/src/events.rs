@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
 use futures::FutureExt;
-use ipledger_core::api::{self, EventSpec, Involved, Key, Kind, Object, Timestamp};
+use ipledger_core::api::{self, EventSpec, Involved, Key, Kind, Object};
 use ipledger_core::runtime::{Event, EventKind, EventSink, LogEvents};
 use ipledger_core::store::{
     Capabilities, Deletion, ListOptions, ListPage, MemoryStore, Part, Preconditions, ReadAt,
@@ -17,6 +17,8 @@ use ipledger_core::store::{
 };
 use serde_json::json;
 use uuid::Uuid;
+
+use crate::clock::now;
 
 /// So many are remembered; the ones that were told last stay.
 const MOST: usize = 2_000;
@@ -56,10 +58,6 @@ impl Default for Events {
             created: AtomicUsize::new(0),
         }
     }
-}
-
-fn now() -> Timestamp {
-    Timestamp::from(SystemTime::now())
 }
 
 impl Events {

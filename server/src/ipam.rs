@@ -229,15 +229,11 @@ pub fn openapi() -> Value {
         }
         operation
     };
-    let (takes, gives) = (
-        schemas.subschema_for::<AssignRequest>(),
-        schemas.subschema_for::<Assigned>(),
-    );
+    let takes = schemas.subschema_for::<AssignRequest>();
+    let gives = schemas.subschema_for::<Assigned>();
     let assign = operation("Assign addresses to a workload.", Some(takes), gives);
-    let (takes, gives) = (
-        schemas.subschema_for::<ReleaseRequest>(),
-        schemas.subschema_for::<Released>(),
-    );
+    let takes = schemas.subschema_for::<ReleaseRequest>();
+    let gives = schemas.subschema_for::<Released>();
     let release = operation("Give addresses back.", Some(takes), gives);
     let gives = schemas.subschema_for::<UsageReport>();
     let usage = operation(

@@ -16,8 +16,9 @@ use ipledger_core::runtime::Election;
 use ipledger_store_kube::{Cluster, KubeStore, LeaseOptions, Options};
 
 use crate::api;
+use crate::connections::{bind, bind_locally};
 use crate::ledger::{Ledger, LedgerError, host_name};
-use crate::serve::{ServeError, Server, bind, bind_locally};
+use crate::serve::{ServeError, Server};
 
 pub use crate::controllers::{
     ASSOCIATION, BINDING_CORE, COLLECTOR, Component, METALLB_POOL, POOLS, RANGE_DRIVER, Settings,
@@ -100,7 +101,7 @@ pub async fn start(options: &ControllerOptions) -> Result<Server, ServeError> {
         .map_or("ipledger", |first| first.field_manager);
     let store = open(&options.cluster, manager).await?;
     let election = options.lease.as_ref().map(|lease| election(&store, lease));
-    let mut server = Server::new(address, Ledger::Kubernetes(store));
+    let mut server = Server::new(address, Ledger::Kubernetes(store), None);
     server.start_controllers(
         options.components.clone(),
         election,
@@ -128,7 +129,7 @@ pub struct AgentOptions {
 pub async fn start_agent(options: &AgentOptions) -> Result<Server, ServeError> {
     let (listener, address) = bind_locally(options.listen)?;
     let store = open(&options.cluster, "ipledger-agent").await?;
-    let mut server = Server::new(address, Ledger::Kubernetes(store));
+    let mut server = Server::new(address, Ledger::Kubernetes(store), options.node.as_deref());
     server.start_agent(listener, options.node.clone());
     Ok(server)
 }

@@ -14,7 +14,6 @@ pub mod ipam;
 pub mod kubernetes;
 pub mod ledger;
 mod metrics;
-#[cfg(feature = "kube")]
 mod own_node;
 #[cfg(feature = "kube")]
 mod providers;

@@ -1,28 +1,23 @@
 //! What the server counts, in the Prometheus text format.
 
 mod capacity;
+mod controllers;
 mod leaks;
 mod provider;
 mod services;
 mod store;
 pub(crate) mod users;
 
-use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use ipledger_core::api::FamilyCapacity;
 use ipledger_core::gc::Collector;
-use ipledger_core::runtime::{ControllerStats, MeteredStore};
-use ipledger_drivers::provider::Inventory;
+use ipledger_core::runtime::{ControllerStats, Executor, MeteredStore};
+use ipledger_drivers::association::Association;
+use ipledger_drivers::provider::ProviderDriver;
+use ipledger_drivers::range::RangeDriver;
 
 use crate::ledger::Ledger;
-
-/// What the classes have, by name and family.
-type Capacity = Vec<(String, Vec<FamilyCapacity>)>;
-
-/// How many Services do not get what they ask for, by the reason.
-type RefusedServices = BTreeMap<&'static str, usize>;
 
 type Read<T> = Box<dyn Fn() -> T + Send + Sync>;
 
@@ -37,14 +32,16 @@ pub(crate) struct Metrics {
 
 /// The controllers that work now.
 #[derive(Default)]
-struct AtWork {
+pub(crate) struct AtWork {
     role: Role,
     controllers: Vec<(&'static str, Read<ControllerStats>)>,
     core_writes: Option<Read<u64>>,
-    capacity: Option<Read<Capacity>>,
-    refused_services: Option<Read<RefusedServices>>,
-    inventory: Option<Read<(Inventory, Option<f64>)>>,
-    collector: Option<Arc<Collector>>,
+    pub(crate) range_driver: Option<Arc<RangeDriver>>,
+    pub(crate) association: Option<Arc<Executor<Association>>>,
+    /// With the hourly price of one address.
+    pub(crate) provider: Option<(Arc<ProviderDriver>, Option<f64>)>,
+    /// What releases addresses that nobody has.
+    pub(crate) collector: Option<Arc<Collector>>,
     /// Those of controllers that no longer work.
     earlier_core_writes: u64,
 }
@@ -61,65 +58,6 @@ pub(crate) enum Role {
     StandsBy,
 }
 
-/// One series of a controller.
-struct Series {
-    name: &'static str,
-    kind: &'static str,
-    help: &'static str,
-    value: fn(&ControllerStats) -> u64,
-}
-
-const CONTROLLER_SERIES: [Series; 8] = [
-    Series {
-        name: "ipledger_controller_passes_total",
-        kind: "counter",
-        help: "Passes over keys that were finished",
-        value: |s| s.passes,
-    },
-    Series {
-        name: "ipledger_controller_failures_total",
-        kind: "counter",
-        help: "Passes that failed and are repeated",
-        value: |s| s.failures,
-    },
-    Series {
-        name: "ipledger_controller_conflicts_total",
-        kind: "counter",
-        help: "Passes that lost a race and are repeated",
-        value: |s| s.conflicts,
-    },
-    Series {
-        name: "ipledger_controller_resyncs_total",
-        kind: "counter",
-        help: "How often every key was given a pass although nothing had changed",
-        value: |s| s.resyncs,
-    },
-    Series {
-        name: "ipledger_controller_resync_found_work_total",
-        kind: "counter",
-        help: "Passes of a resync that wrote: a change went unnoticed",
-        value: |s| s.resync_found_work,
-    },
-    Series {
-        name: "ipledger_controller_queue_length",
-        kind: "gauge",
-        help: "Keys that are ready for a pass",
-        value: |s| s.queue_length as u64,
-    },
-    Series {
-        name: "ipledger_controller_idle",
-        kind: "gauge",
-        help: "1 if nothing is to be done now",
-        value: |s| u64::from(s.idle),
-    },
-    Series {
-        name: "ipledger_controller_synced",
-        kind: "gauge",
-        help: "1 once every kind was listed",
-        value: |s| u64::from(s.synced),
-    },
-];
-
 impl Metrics {
     /// `store` is that of the ledger, as API and controllers use it.
     pub(crate) fn new(ledger: Ledger, store: MeteredStore) -> Metrics {
@@ -131,7 +69,7 @@ impl Metrics {
         }
     }
 
-    fn at_work(&self) -> MutexGuard<'_, AtWork> {
+    pub(crate) fn at_work(&self) -> MutexGuard<'_, AtWork> {
         self.at_work.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -148,32 +86,6 @@ impl Metrics {
     /// Where the writes of the binding core are read.
     pub(crate) fn set_core(&self, writes: impl Fn() -> u64 + Send + Sync + 'static) {
         self.at_work().core_writes = Some(Box::new(writes));
-    }
-
-    /// Where the capacity of the classes is read.
-    pub(crate) fn set_capacity(&self, capacity: impl Fn() -> Capacity + Send + Sync + 'static) {
-        self.at_work().capacity = Some(Box::new(capacity));
-    }
-
-    /// Where the Services are read that do not get what they ask for.
-    pub(crate) fn set_refused_services(
-        &self,
-        refused: impl Fn() -> RefusedServices + Send + Sync + 'static,
-    ) {
-        self.at_work().refused_services = Some(Box::new(refused));
-    }
-
-    /// Where the reservations at a provider are read, with the hourly price of one.
-    #[cfg(feature = "kube")]
-    pub(crate) fn set_inventory(
-        &self,
-        read: impl Fn() -> (Inventory, Option<f64>) + Send + Sync + 'static,
-    ) {
-        self.at_work().inventory = Some(Box::new(read));
-    }
-
-    pub(crate) fn set_collector(&self, collector: Arc<Collector>) {
-        self.at_work().collector = Some(collector);
     }
 
     /// What releases addresses that nobody has, if that works here.
@@ -250,26 +162,18 @@ impl Metrics {
         let ready = u8::from(self.ready().is_ok());
         gauge(&mut text, "ipledger_ready", "1 if /readyz succeeds", ready);
         store::series(&mut text, &self.store.stats());
-        let capacity = self.at_work().capacity.as_ref().map(|read| read());
+        let capacity = self.at_work().range_driver.clone().map(|d| d.capacity());
         capacity::series(&mut text, &capacity.unwrap_or_default());
-        let refused = self.at_work().refused_services.as_ref().map(|read| read());
+        let association = self.at_work().association.clone();
+        let refused = association.map(|driver| driver.ask(Association::refused));
         services::series(&mut text, &refused.unwrap_or_default());
-        if let Some((inventory, price)) = self.at_work().inventory.as_ref().map(|read| read()) {
-            provider::series(&mut text, &inventory, price);
+        if let Some((driver, price)) = &self.at_work().provider {
+            provider::series(&mut text, &driver.inventory(), *price);
         }
         if let Some(collector) = self.collector() {
             leaks::series(&mut text, &collector);
         }
-        let controllers = self.controllers();
-        for series in &CONTROLLER_SERIES {
-            let name = series.name;
-            head(&mut text, name, series.kind, series.help);
-            for (controller, stats) in &controllers {
-                let value = (series.value)(stats);
-                let controller = controller.replace(' ', "_");
-                let _ = writeln!(text, "{name}{{controller=\"{controller}\"}} {value}");
-            }
-        }
+        controllers::series(&mut text, &self.controllers());
         text
     }
 }

@@ -6,9 +6,8 @@
 //! * A graceful stop takes no new connection, ends watches, lets requests and passes in work
 //!   finish, and closes the ledger last.
 
-use std::future::Future;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -19,7 +18,8 @@ use ipledger_core::binding::BinderOptions;
 use ipledger_core::blocks::Blocks;
 use ipledger_core::runtime::{Clock, Election, MeteredStore, Observer, Progress, Watches};
 use ipledger_core::store::{Store, StoreError};
-use tokio::net::{TcpListener, TcpSocket};
+use ipledger_store_sqlite::Stats;
+use tokio::net::TcpListener;
 #[cfg(feature = "kube")]
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch as flag;
@@ -30,14 +30,13 @@ use crate::access::{self, Access, AccessError, AccessOptions};
 use crate::api::{self, ApiState};
 use crate::cli::Exit;
 use crate::clock::SystemClock;
-use crate::connections::{self, Routes, stopped};
+use crate::connections::{self, Routes, bind, bind_locally, stopped};
 use crate::controllers::{self, Component, Controllers, Settings};
 use crate::events::{Events, WithEvents};
 use crate::ledger::{Ledger, LedgerError, Location, default_name};
 use crate::metrics::Metrics;
 #[cfg(feature = "kube")]
 use crate::metrics::Role;
-#[cfg(feature = "kube")]
 use crate::own_node::OwnNode;
 
 /// A stop waits this long for requests and passes in work; then they are cut off, as by a crash.
@@ -137,15 +136,18 @@ impl ServeError {
 pub struct Server {
     address: SocketAddr,
     ledger: Ledger,
-    /// The ledger's store, as API and controllers use it.
+    /// The ledger's store, as the API uses it.
     store: MeteredStore,
+    /// The same for controllers and blocks. The agent of a node sees no other nodes in it.
+    view: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
     watches: Watches,
     metrics: Arc<Metrics>,
     access: Option<Arc<Access>>,
     events: Arc<Events>,
     stop: flag::Sender<bool>,
-    parts: JoinSet<Ended>,
+    /// Each ends with its name and its result.
+    parts: JoinSet<(&'static str, Result<(), String>)>,
 }
 
 /// Writes since a server was started.
@@ -154,22 +156,7 @@ pub struct Counts {
     /// Those of its binding core.
     pub core: u64,
     /// All that a ledger file got; nothing if the ledger is in none.
-    pub file: Option<FileCounts>,
-}
-
-/// Writes to a ledger file, by anybody in this process.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct FileCounts {
-    /// Of objects.
-    pub writes: u64,
-    /// Transactions that carried them.
-    pub commits: u64,
-}
-
-/// The end of a part.
-struct Ended {
-    part: &'static str,
-    result: Result<(), String>,
+    pub file: Option<Stats>,
 }
 
 impl Server {
@@ -186,7 +173,7 @@ impl Server {
             Some(_) => bind(options.listen)?,
         };
         let ledger = Ledger::open(&options.ledger).await?;
-        let mut server = Server::new(address, ledger);
+        let mut server = Server::new(address, ledger, None);
         match &options.access {
             None => access::note(address, None),
             Some(access) => {
@@ -205,7 +192,7 @@ impl Server {
                 ..Settings::default()
             },
         );
-        let blocks = server.start_blocks(Arc::new(server.store.clone()));
+        let blocks = server.start_blocks();
         if let Some(access) = &server.access {
             access.users.loaded().await;
         }
@@ -213,16 +200,21 @@ impl Server {
         Ok(server)
     }
 
-    /// One whose parts are still to be started.
-    pub(crate) fn new(address: SocketAddr, ledger: Ledger) -> Server {
+    /// One whose parts are still to be started. With `node`, they follow this one of all nodes.
+    pub(crate) fn new(address: SocketAddr, ledger: Ledger, node: Option<&str>) -> Server {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let store = MeteredStore::new(ledger.store(), Arc::clone(&clock));
+        let view: Arc<dyn Store> = match node {
+            Some(node) => Arc::new(OwnNode::new(Arc::new(store.clone()), node)),
+            None => Arc::new(store.clone()),
+        };
         Server {
             address,
             metrics: Arc::new(Metrics::new(ledger.clone(), store.clone())),
-            watches: Watches::new(Arc::new(store.clone()), Arc::clone(&clock)),
+            watches: Watches::new(Arc::clone(&view), Arc::clone(&clock)),
             ledger,
             store,
+            view,
             clock,
             access: None,
             events: Arc::default(),
@@ -267,10 +259,7 @@ impl Server {
     pub fn counts(&self) -> Counts {
         Counts {
             core: self.metrics.core_writes(),
-            file: self.ledger.file_stats().map(|file| FileCounts {
-                writes: file.writes,
-                commits: file.commits,
-            }),
+            file: self.ledger.file_stats(),
         }
     }
 
@@ -293,7 +282,7 @@ impl Server {
         state.collector = Arc::new(move || at_work.collector());
         state.access.clone_from(&self.access);
         state.blocks = blocks;
-        let tls = self.access.as_ref().map(|access| access.acceptor());
+        let tls = self.access.as_ref().map(|access| access.tls.clone());
         let server = connections::serve(listener, routes(state).into(), tls, self.stop.subscribe());
         self.spawn("API", server.map(Ok));
     }
@@ -305,19 +294,13 @@ impl Server {
         let _ = signal(SignalKind::user_defined1());
         // Nobody else works for this node.
         self.metrics.set_role(Role::Leads);
-        let store: Arc<dyn Store> = Arc::new(self.store.clone());
-        let store = match &node {
-            Some(node) => Arc::new(OwnNode::new(store, node)),
-            None => store,
-        };
-        self.watches = Watches::new(store.clone(), self.clock.clone());
-        let blocks = self.start_blocks(store);
+        let blocks = self.start_blocks();
         self.start_api(listener, |state| api::agent(state, node), Some(blocks));
     }
 
     /// Assigns addresses of blocks, whether this server leads or not: each request is safe by itself.
-    fn start_blocks(&mut self, store: Arc<dyn Store>) -> Arc<Blocks> {
-        let progress = Progress::new();
+    fn start_blocks(&mut self) -> Arc<Blocks> {
+        let (store, progress) = (Arc::clone(&self.view), Progress::new());
         let blocks = Arc::new(Blocks::new(store, self.clock.clone(), progress.clone()));
         let mut observers: Vec<Arc<dyn Observer>> = vec![blocks.clone()];
         if let Some(access) = &self.access {
@@ -340,7 +323,7 @@ impl Server {
     ) {
         let controllers = Controllers {
             components,
-            store: Arc::new(self.store.clone()),
+            store: Arc::clone(&self.view),
             clock: Arc::clone(&self.clock),
             watches: self.watches.clone(),
             events: self.ledger.events().unwrap_or(self.events.clone()),
@@ -348,9 +331,7 @@ impl Server {
             metrics: Arc::clone(&self.metrics),
             election,
         };
-        let stop = self.stop.subscribe();
-        let stopped = move || stopped(stop.clone());
-        self.spawn("controllers", controllers.run(stopped));
+        self.spawn("controllers", controllers.run(self.stop.subscribe()));
     }
 
     fn spawn(
@@ -362,24 +343,20 @@ impl Server {
             // The panic is only caught to tell whose it was; the process ends.
             let result = AssertUnwindSafe(work).catch_unwind().await;
             let result = result.unwrap_or_else(|_| Err("it panicked".to_owned()));
-            Ended { part, result }
+            (part, result)
         });
     }
 
     /// Returns when a part has ended, which none does by itself. To be awaited in a `select!`
     /// beside what ends the server in an orderly way.
     pub async fn failed(&mut self) -> ServeError {
-        match self.parts.join_next().await {
-            Some(Ok(Ended { part, result })) => ServeError::PartEnded {
-                part,
-                reason: result.err().unwrap_or_else(|| "it finished".to_owned()),
-            },
-            Some(Err(e)) => ServeError::PartEnded {
-                part: "server",
-                reason: e.to_string(),
-            },
+        let (part, reason) = match self.parts.join_next().await {
+            Some(Ok((part, Ok(())))) => (part, "it finished".to_owned()),
+            Some(Ok((part, Err(reason)))) => (part, reason),
+            Some(Err(e)) => ("server", e.to_string()),
             None => std::future::pending().await,
-        }
+        };
+        ServeError::PartEnded { part, reason }
     }
 
     /// Stops in an orderly way.
@@ -394,11 +371,7 @@ impl Server {
         let mut result = Ok(());
         let all_ended = async {
             while let Some(ended) = self.parts.join_next().await {
-                if let Ok(Ended {
-                    part,
-                    result: Err(reason),
-                }) = ended
-                {
+                if let Ok((part, Err(reason))) = ended {
                     result = Err(ServeError::PartEnded { part, reason });
                 }
             }
@@ -412,57 +385,6 @@ impl Server {
         let closed = self.ledger.close().await.map_err(ServeError::Close);
         result.and(closed)
     }
-}
-
-/// Listens where only this machine can ask: callers cannot be told apart yet.
-pub(crate) fn bind_locally(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
-    match listen.ip().is_loopback() {
-        true => bind(listen),
-        false => Err(ServeError::NotLoopback { listen }),
-    }
-}
-
-/// As [`TcpListener::bind`], whose backlog of 128 is too short for the connections that an import opens at once.
-fn listener_on(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = match address {
-        SocketAddr::V4(_) => TcpSocket::new_v4()?,
-        SocketAddr::V6(_) => TcpSocket::new_v6()?,
-    };
-    socket.set_reuseaddr(true)?;
-    socket.bind(address)?;
-    socket.listen(1_024)
-}
-
-/// Listens; port 0 takes a free one. `[::]` means every address of this machine, also where there is
-/// no IPv6.
-pub(crate) fn bind(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
-    let failed = |source| ServeError::Bind { listen, source };
-    let listener = match listener_on(listen) {
-        Err(error) => match without_ipv6(listen, &error) {
-            Some(instead) => {
-                tracing::warn!(
-                    "there is no IPv6 here ({error}): {instead} is listened on instead of {listen}"
-                );
-                listener_on(instead)
-            }
-            None => Err(error),
-        },
-        bound => bound,
-    };
-    let listener = listener.map_err(failed)?;
-    let address = listener.local_addr().map_err(failed)?;
-    Ok((listener, address))
-}
-
-/// `socket` and `bind` say so on Linux where the kernel has no IPv6.
-const EAFNOSUPPORT: i32 = 97;
-
-/// What is to be listened on if every address was meant and those of IPv6 cannot be had.
-fn without_ipv6(listen: SocketAddr, error: &io::Error) -> Option<SocketAddr> {
-    let no_ipv6 = error.raw_os_error() == Some(EAFNOSUPPORT)
-        || error.kind() == io::ErrorKind::AddrNotAvailable;
-    let every = listen.is_ipv6() && listen.ip().is_unspecified();
-    (every && no_ipv6).then(|| (Ipv4Addr::UNSPECIFIED, listen.port()).into())
 }
 
 #[cfg(test)]
@@ -509,28 +431,6 @@ mod tests {
             assert_eq!(error.exit(), Exit::Usage);
             assert!(!file(&folder).exists());
         }
-    }
-
-    #[test]
-    fn every_address_is_those_of_ipv4_where_there_is_no_ipv6() {
-        let no_ipv6 = io::Error::from_raw_os_error(EAFNOSUPPORT);
-        assert!(
-            no_ipv6.to_string().contains("family not supported"),
-            "{no_ipv6}"
-        );
-        let instead = |listen: &str, error: &io::Error| {
-            let instead = without_ipv6(listen.parse().unwrap(), error);
-            instead.map(|address| address.to_string())
-        };
-        let every = Some("0.0.0.0:8080".to_owned());
-        assert_eq!(instead("[::]:8080", &no_ipv6), every);
-        let none = io::Error::from(io::ErrorKind::AddrNotAvailable);
-        assert_eq!(instead("[::]:8080", &none), every);
-        // Whoever asks for one address gets that one or none.
-        assert_eq!(instead("[::1]:8080", &none), None);
-        assert_eq!(instead("0.0.0.0:8080", &none), None);
-        let taken = io::Error::from(io::ErrorKind::AddrInUse);
-        assert_eq!(instead("[::]:8080", &taken), None);
     }
 
     #[tokio::test]

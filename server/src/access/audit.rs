@@ -8,7 +8,8 @@ use std::sync::{Mutex, PoisonError};
 
 use serde::Serialize;
 
-use super::{AccessError, users::now};
+use super::AccessError;
+use crate::clock::now;
 
 /// A longer file is put aside, in the place of the one that was put aside before.
 const LONGEST: u64 = 256 * 1024 * 1024;
@@ -65,16 +66,8 @@ impl Audit {
 
 impl Log {
     fn open(path: PathBuf) -> Result<Log, AccessError> {
-        match open(&path) {
-            Ok(file) => Ok(Log {
-                file: Mutex::new(file),
-                path,
-            }),
-            Err(e) => Err(AccessError::File {
-                reason: e.to_string(),
-                file: path,
-            }),
-        }
+        let file = Mutex::new(open(&path).map_err(|e| AccessError::file(&path, e))?);
+        Ok(Log { path, file })
     }
 
     fn add(&self, written: &Written<'_>) {

@@ -24,11 +24,9 @@ pub(crate) fn check(
         return Some(message.to_owned());
     }
     let (_, policies) = POLICIES.iter().find(|(kind, _)| *kind == new.kind)?;
-    let policies = policies
-        .iter()
-        .filter(|policy| policy.status == (part == Part::Status));
     policies
-        .into_iter()
+        .iter()
+        .filter(|policy| policy.status == (part == Part::Status))
         .find_map(|policy| policy.refusal(user.role, old, new))
 }
 
@@ -111,17 +109,9 @@ impl Policy {
     /// What is wrong with a write by this role; nothing if all is well.
     fn refusal(&self, role: Role, old: Option<&Object>, new: &Object) -> Option<String> {
         let mut context = Context::with_env(Arc::clone(&ENV));
-        let object = |object: &Object| object.to_value();
-        let set = |context: &mut Context<'_, '_>, name: &str, value: serde_json::Value| {
-            // Every JSON value is one of CEL.
-            let _ = context.add_variable(name, value);
-        };
-        set(&mut context, "object", object(new));
-        set(
-            &mut context,
-            "oldObject",
-            old.map_or(serde_json::Value::Null, object),
-        );
+        // Every JSON value is one of CEL.
+        let _ = context.add_variable("object", new.to_value());
+        let _ = context.add_variable("oldObject", old.map(Object::to_value).unwrap_or_default());
         let mut known = serde_json::Map::new();
         for (name, expression) in &self.variables {
             let value = match name.as_str() {
@@ -135,7 +125,7 @@ impl Policy {
                 }
             };
             known.insert(name.clone(), value);
-            set(&mut context, "variables", known.clone().into());
+            let _ = context.add_variable("variables", &known);
         }
         let is_broken = |rule: &&Rule| rule.holds.value(&context) != Some(Value::Bool(true));
         let broken = self.rules.iter().find(is_broken)?;

@@ -1,7 +1,7 @@
 //! The folder beside a ledger that lets its owner in, and the note by which the owner's commands find it.
 
 use std::fs;
-use std::io::{self, Write};
+use std::io::Write;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -48,15 +48,13 @@ impl Folder {
             write(&token, &credential::token()?)?;
         }
         for secret in [&path.join(AUTHORITY_KEY), &token] {
-            let mode = fs::metadata(secret).map_err(|e| failed(secret, &e))?.mode();
+            let mode = fs::metadata(secret)
+                .map_err(|e| AccessError::file(secret, e))?
+                .mode();
             if mode & 0o007 != 0 {
-                return Err(AccessError::File {
-                    file: secret.clone(),
-                    reason: format!(
-                        "everybody can read it; run: chmod -R go= {}",
-                        path.display()
-                    ),
-                });
+                let folder = path.display();
+                let reason = format!("everybody can read it; run: chmod -R go= {folder}");
+                return Err(AccessError::file(secret, reason));
             }
         }
         let found = Folder {
@@ -66,17 +64,15 @@ impl Folder {
             is_new,
             token_is_new,
         };
-        let wrong = |file: PathBuf, what: &str| AccessError::File {
-            file,
-            reason: format!(
-                "it is no {what}; restore it from a backup, or remove it to get a new one"
-            ),
+        let wrong = |file: &Path, what: &str| {
+            let advice = "restore it from a backup, or remove it to get a new one";
+            AccessError::file(file, format!("it is no {what}; {advice}"))
         };
         if !credential::is_token(&found.token) {
-            return Err(wrong(token, "token of ipledger"));
+            return Err(wrong(&token, "token of ipledger"));
         }
         if CertificateDer::from_pem_slice(found.authority.as_bytes()).is_err() {
-            return Err(wrong(authority, "certificate in PEM form"));
+            return Err(wrong(&authority, "certificate in PEM form"));
         }
         Ok(found)
     }
@@ -87,7 +83,9 @@ impl Folder {
         let new = PathBuf::from(format!("{}.{}", path.display(), Uuid::new_v4()));
         let mut folder = fs::DirBuilder::new();
         folder.recursive(true).mode(0o700);
-        folder.create(&new).map_err(|e| failed(&new, &e))?;
+        folder
+            .create(&new)
+            .map_err(|e| AccessError::file(&new, e))?;
         write(&new.join(AUTHORITY), &authority)?;
         write(&new.join(AUTHORITY_KEY), &key)?;
         write(&new.join(TOKEN), &credential::token()?)?;
@@ -97,7 +95,7 @@ impl Folder {
             let _ = fs::remove_dir_all(&new);
         }
         match moved {
-            Err(e) if !path.join(AUTHORITY).exists() => Err(failed(path, &e)),
+            Err(e) if !path.join(AUTHORITY).exists() => Err(AccessError::file(path, e)),
             _ => Ok(()),
         }
     }
@@ -119,9 +117,10 @@ impl Folder {
 
     pub(super) fn authority_key(&self) -> Result<KeyPair, AccessError> {
         let path = self.path.join(AUTHORITY_KEY);
-        KeyPair::from_pem(&read(&path)?).map_err(|e| AccessError::File {
-            file: path,
-            reason: format!("it is no private key in PEM form ({e}); restore it from a backup"),
+        KeyPair::from_pem(&read(&path)?).map_err(|e| {
+            let reason =
+                format!("it is no private key in PEM form ({e}); restore it from a backup");
+            AccessError::file(&path, reason)
         })
     }
 
@@ -133,7 +132,7 @@ impl Folder {
     /// Writes what the owner's commands sign in with, and a note of it for those that are given nothing.
     pub(super) fn write_kubeconfig(&self, listen: SocketAddr) -> Result<(), AccessError> {
         let server = url(&near(listen).to_string(), listen.port());
-        let secret = Secret::Token(&self.token);
+        let secret = Secret::Token(self.token.clone());
         let text = kubeconfig(&server, &self.authority, OWNER, None, &secret);
         write(&self.kubeconfig(), &text)?;
         note(listen, Some(&self.kubeconfig()));
@@ -142,13 +141,13 @@ impl Folder {
 }
 
 /// What a user signs in with.
-pub(crate) enum Secret<'a> {
+pub(crate) enum Secret {
     /// A token.
-    Token(&'a str),
+    Token(String),
     /// A certificate and its key, in PEM form.
-    Certificate(&'a str, &'a str),
+    Certificate(String, String),
     /// A file beside the kubeconfig, with a token.
-    File(&'a str),
+    File(&'static str),
 }
 
 /// A kubeconfig for one user of one server, as JSON, which is YAML as well.
@@ -157,7 +156,7 @@ pub(crate) fn kubeconfig(
     authority: &str,
     user: &str,
     namespace: Option<&str>,
-    secret: &Secret<'_>,
+    secret: &Secret,
 ) -> String {
     let secret = match secret {
         Secret::Token(token) => serde_json::json!({"token": token}),
@@ -289,7 +288,7 @@ fn notes() -> Option<PathBuf> {
 }
 
 fn read(path: &Path) -> Result<String, AccessError> {
-    fs::read_to_string(path).map_err(|e| failed(path, &e))
+    fs::read_to_string(path).map_err(|e| AccessError::file(path, e))
 }
 
 /// Writes a file for its owner alone, as a whole.
@@ -309,14 +308,7 @@ fn write(path: &Path, text: &str) -> Result<(), AccessError> {
     if written.is_err() {
         let _ = fs::remove_file(&new);
     }
-    written.map_err(|e| failed(path, &e))
-}
-
-fn failed(path: &Path, error: &io::Error) -> AccessError {
-    AccessError::File {
-        file: path.to_owned(),
-        reason: error.to_string(),
-    }
+    written.map_err(|e| AccessError::file(path, e))
 }
 
 #[cfg(test)]

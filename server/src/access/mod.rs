@@ -26,7 +26,7 @@ mod tls;
 mod users;
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ipledger_core::store::{Store, StoreError};
@@ -41,7 +41,6 @@ pub use oidc::OidcOptions;
 pub(crate) use oidc::{Issuer, is_issued, time_left};
 pub(crate) use request::{DEFAULT_CLAIMS, NewUser, NoUser, SignIn, UserReport, UsersReport};
 pub(crate) use roles::{Act, Caller, Verb};
-pub(crate) use tls::Tls;
 pub(crate) use users::{ALL, Account, Users, is_active, revoke};
 
 /// How a server knows who asks it.
@@ -83,6 +82,13 @@ pub enum AccessError {
     Ledger(#[from] StoreError),
 }
 
+impl AccessError {
+    fn file(path: &Path, reason: impl ToString) -> AccessError {
+        let (file, reason) = (path.to_owned(), reason.to_string());
+        AccessError::File { file, reason }
+    }
+}
+
 /// Who may ask a server, and how that is found out.
 pub(crate) struct Access {
     pub(crate) users: Arc<Users>,
@@ -91,7 +97,7 @@ pub(crate) struct Access {
     pub(crate) issuer: Option<Issuer>,
     /// Where others reach the server.
     pub(crate) url: String,
-    tls: Tls,
+    pub(crate) tls: tokio_rustls::TlsAcceptor,
 }
 
 impl Access {
@@ -106,7 +112,7 @@ impl Access {
     ) -> Result<Access, AccessError> {
         let issuer = options.oidc.as_ref().map(Issuer::new).transpose()?;
         let folder = Folder::open(&options.folder)?;
-        let tls = Tls::new(&folder, listen, &options.hosts)?;
+        let tls = tls::acceptor(&folder, listen, &options.hosts)?;
         users::let_in_owner(store, &folder).await?;
         users::warn_if_locked_out(store, &folder).await?;
         folder.write_kubeconfig(listen)?;
@@ -121,10 +127,5 @@ impl Access {
             issuer,
             tls,
         })
-    }
-
-    /// What speaks TLS for this server.
-    pub(crate) fn acceptor(&self) -> tokio_rustls::TlsAcceptor {
-        self.tls.acceptor()
     }
 }

@@ -8,8 +8,9 @@ use ipledger_core::store::{Store, StoreError, StoreExt};
 use serde::{Deserialize, Serialize};
 
 use super::folder::{OWNER, Secret, kubeconfig};
-use super::users::{ALL, is_active, is_expired, now, write};
+use super::users::{ALL, is_active, write};
 use super::{Access, AccessError, Caller, credential, fingerprint, tls};
+use crate::clock::now;
 
 /// A user who does not say when the credentials end gets them for so long.
 const DEFAULT_LIFE: Duration = Duration::from_secs(365 * 24 * 3600);
@@ -105,21 +106,7 @@ impl From<&User> for UserReport {
             subject: spec.subject.clone(),
             expires: spec.expires,
             created_by: spec.created_by.clone(),
-            active: !is_expired(spec),
-        }
-    }
-}
-
-impl UserReport {
-    /// The request that would make such a user.
-    pub(crate) fn into_request(self) -> NewUser {
-        NewUser {
-            name: self.name,
-            role: self.role,
-            namespaces: self.namespaces,
-            classes: self.classes,
-            node: self.node,
-            ..NewUser::default()
+            active: is_active(user),
         }
     }
 }
@@ -171,20 +158,6 @@ impl NewUser {
             () => return None,
         };
         Some(wrong.to_owned())
-    }
-
-    /// Whether a caller may let this user do all that is asked for: nobody gives more than he has.
-    pub(crate) fn is_within(&self, caller: &Caller) -> bool {
-        let Some(giver) = caller.bounds() else {
-            return true;
-        };
-        let all_in = |asked: &[String], had: &[String]| {
-            had.iter().any(|had| had == ALL) || asked.iter().all(|one| had.contains(one))
-        };
-        giver.role == Role::Admin
-            && matches!(self.role, Role::Viewer | Role::Editor | Role::Admin)
-            && all_in(&self.namespaces, &giver.namespaces)
-            && all_in(&self.classes, &giver.classes)
     }
 
     /// The record. It ends no later than the user who makes it, and may make no more claims.
@@ -252,34 +225,26 @@ impl Access {
                 return Err(NoUser::Called(new.subject.clone()));
             }
         }
-        let mut plain = None;
-        let (credential, kubeconfig) = if !new.subject.is_empty() {
-            (None, self.kubeconfig(new, &Secret::File(TOKEN_FILE)))
+        let (credential, secret) = if !new.subject.is_empty() {
+            (None, Secret::File(TOKEN_FILE))
         } else if new.certificate {
-            let own = tls::of_client(&self.folder, &new.name)?;
-            let secret = Secret::Certificate(&own.certificate, &own.key);
-            (Some(fingerprint(&own.der)), self.kubeconfig(new, &secret))
+            let (certificate, key) = tls::of_client(&self.folder, &new.name)?;
+            let secret = Secret::Certificate(certificate.pem(), key.serialize_pem());
+            (Some(fingerprint(certificate.der())), secret)
         } else {
             let token = credential::token()?;
-            let secret = Secret::Token(&token);
-            let credential = fingerprint(token.as_bytes());
-            let kubeconfig = self.kubeconfig(new, &secret);
-            plain = Some(token);
-            (Some(credential), kubeconfig)
+            (Some(fingerprint(token.as_bytes())), Secret::Token(token))
         };
         let spec = new.spec(credential, caller);
         let written = write(store, &new.name, spec).await?;
         let record = written.ok_or_else(|| NoUser::Exists(new.name.clone()))?;
-        let sign_in = SignIn {
-            kubeconfig,
-            token: plain,
-        };
-        Ok((record, sign_in))
-    }
-
-    fn kubeconfig(&self, new: &NewUser, secret: &Secret<'_>) -> String {
         let namespace = new.namespaces.first().filter(|n| *n != ALL);
         let (authority, namespace) = (self.folder.authority(), namespace.map(String::as_str));
-        kubeconfig(&self.url, authority, &new.name, namespace, secret)
+        let kubeconfig = kubeconfig(&self.url, authority, &new.name, namespace, &secret);
+        let token = match secret {
+            Secret::Token(token) => Some(token),
+            _ => None,
+        };
+        Ok((record, SignIn { kubeconfig, token }))
     }
 }

@@ -93,6 +93,19 @@ impl Caller {
         self.bounds().is_none_or(|user| may(user, act))
     }
 
+    /// Whether the caller may let a user do this much: nobody gives more than he has.
+    pub(crate) fn may_give(&self, role: Role, namespaces: &[String], classes: &[String]) -> bool {
+        let all_in = |asked: &[String], had: &[String]| {
+            had.iter().any(|had| had == ALL) || asked.iter().all(|one| had.contains(one))
+        };
+        self.bounds().is_none_or(|giver| {
+            giver.role == Role::Admin
+                && matches!(role, Role::Viewer | Role::Editor | Role::Admin)
+                && all_in(namespaces, &giver.namespaces)
+                && all_in(classes, &giver.classes)
+        })
+    }
+
     /// Whether everything may be seen, in all namespaces.
     pub(crate) fn sees_all(&self) -> bool {
         let sees = |user: &UserSpec| {

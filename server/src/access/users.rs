@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use ipledger_core::api::{Key, Kind, Object, Resource, Role, Timestamp, User, UserSpec};
+use ipledger_core::api::{Key, Kind, Object, Resource, Role, User, UserSpec};
 use ipledger_core::runtime::{Change, Observer};
 use ipledger_core::store::{
     Deletion, Part, Preconditions, ReadAt, Revision, Store, StoreError, StoreExt,
@@ -11,6 +11,7 @@ use tokio::sync::watch as flag;
 
 use super::folder::OWNER;
 use super::{Folder, Limits, fingerprint};
+use crate::clock::now;
 
 /// Stands for all namespaces, or all classes.
 pub(crate) const ALL: &str = "*";
@@ -37,7 +38,7 @@ impl Account {
 
     /// Whether the credentials of the user still count.
     pub(crate) fn is_valid(&self) -> bool {
-        !is_expired(&self.user.spec)
+        is_active(&self.user)
     }
 
     /// Returns when the user is not allowed any more what was allowed before.
@@ -59,15 +60,7 @@ impl Account {
 
 /// Whether a user may sign in.
 pub(crate) fn is_active(user: &User) -> bool {
-    !is_expired(&user.spec)
-}
-
-pub(crate) fn is_expired(user: &UserSpec) -> bool {
-    user.expires.is_some_and(|expires| expires <= now())
-}
-
-pub(crate) fn now() -> Timestamp {
-    Timestamp::from(SystemTime::now())
+    user.spec.expires.is_none_or(|expires| now() < expires)
 }
 
 /// The users of a ledger, as this server has observed them.
@@ -174,7 +167,7 @@ pub(crate) async fn write(
 ) -> Result<Option<Object>, StoreError> {
     let key = Key::cluster(Kind::User, name);
     let mut user = match store.find::<UserSpec>(&key, ReadAt::Latest).await? {
-        Some(user) if !is_expired(&user.spec) => return Ok(None),
+        Some(user) if is_active(&user) => return Ok(None),
         found => found.unwrap_or_default(),
     };
     user.metadata.name = name.to_owned();
@@ -210,15 +203,11 @@ pub(crate) async fn revoke(
     loop {
         let found = store.find::<UserSpec>(&key, ReadAt::Latest).await?;
         let found = found.filter(|user| user.uid() == uid);
-        let Some(mut user) = found.filter(|user| name != OWNER || !is_expired(&user.spec)) else {
+        let Some(mut user) = found.filter(|user| name != OWNER || is_active(user)) else {
             return Ok(None);
         };
         if name != OWNER {
-            let only = Preconditions {
-                uid: Some(uid.to_owned()),
-                revision: None,
-            };
-            return match store.delete(&key, &only).await {
+            return match store.delete(&key, &Preconditions::of_uid(uid)).await {
                 Ok(Deletion::Gone(last) | Deletion::Finalizing(last)) => Ok(Some(last)),
                 Err(StoreError::NotFound { .. } | StoreError::PreconditionFailed { .. }) => {
                     Ok(None)
@@ -241,7 +230,7 @@ pub(super) async fn let_in_owner(store: &dyn Store, folder: &Folder) -> Result<(
         let found = store.find::<UserSpec>(&key, ReadAt::Latest).await?;
         let mut user: Resource<UserSpec> = found.unwrap_or_default();
         if user.spec.credentials.contains(&credential) {
-            if is_expired(&user.spec) {
+            if !is_active(&user) {
                 tracing::warn!(
                     "the owner's token was revoked; remove {}/token and start the server again to sign in",
                     folder.path().display()
@@ -249,7 +238,7 @@ pub(super) async fn let_in_owner(store: &dyn Store, folder: &Folder) -> Result<(
             }
             return Ok(());
         }
-        let mut credentials = match is_expired(&user.spec) || folder.token_is_new {
+        let mut credentials = match !is_active(&user) || folder.token_is_new {
             true => Vec::new(),
             // Another server of the ledger may have a folder of its own.
             false => std::mem::take(&mut user.spec.credentials),
@@ -275,7 +264,7 @@ pub(super) async fn warn_if_locked_out(
 ) -> Result<(), StoreError> {
     let users = store.list_all::<UserSpec>().await?;
     let mut others = users.iter().filter(|user| user.metadata.name != OWNER);
-    if folder.is_new && others.any(|user| !is_expired(&user.spec)) {
+    if folder.is_new && others.any(is_active) {
         tracing::warn!(
             "{} is new, so that the users of this ledger do not trust the server any more; bring the old folder back, or make \
              them anew",
@@ -303,18 +292,21 @@ mod tests {
         let store = MemoryStore::default();
         let folder = Folder::open(&path).unwrap();
         let_in_owner(&store, &folder).await.unwrap();
-        assert!(!is_expired(&owner(&store).await.spec));
+        assert!(is_active(&owner(&store).await));
         let uid = owner(&store).await.uid().to_owned();
         revoke(&store, OWNER, &uid).await.unwrap().unwrap();
         let_in_owner(&store, &folder).await.unwrap();
-        assert!(is_expired(&owner(&store).await.spec));
+        assert!(!is_active(&owner(&store).await));
 
         std::fs::remove_file(path.join("token")).unwrap();
         let folder = Folder::open(&path).unwrap();
         let_in_owner(&store, &folder).await.unwrap();
-        let spec = owner(&store).await.spec;
-        assert!(!is_expired(&spec));
-        assert_eq!(spec.credentials, [fingerprint(folder.token().as_bytes())]);
+        let user = owner(&store).await;
+        assert!(is_active(&user));
+        assert_eq!(
+            user.spec.credentials,
+            [fingerprint(folder.token().as_bytes())]
+        );
     }
 
     #[tokio::test]

@@ -13,7 +13,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get};
 use axum::{Extension, Json, Router};
 use futures::{TryStreamExt, stream};
-use ipledger_core::api::Role;
+use ipledger_core::api::{Role, User};
 use serde_json::{Value, json};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinError;
@@ -276,11 +276,17 @@ fn access(api: &ApiState) -> Result<&Access, ApiError> {
     api.access.as_deref().ok_or_else(missing)
 }
 
+/// The users whom the caller could have made. Others are not shown to him.
+fn managed(access: &Access, caller: &Caller) -> Vec<Arc<User>> {
+    let mut users = access.users.all();
+    users.retain(|user| caller.may_give(user.spec.role, &user.spec.namespaces, &user.spec.classes));
+    users
+}
+
 async fn users(State(api): State<ApiState>, caller: Caller) -> Result<Json<UsersReport>, ApiError> {
     managers_only(&caller)?;
-    let all = access(&api)?.users.all();
-    let mut users: Vec<UserReport> = all.iter().map(|user| UserReport::from(&**user)).collect();
-    users.retain(|user| user.clone().into_request().is_within(&caller));
+    let users = managed(access(&api)?, &caller);
+    let users = users.iter().map(|user| UserReport::from(&**user)).collect();
     Ok(Json(UsersReport { users }))
 }
 
@@ -293,12 +299,11 @@ async fn create(
     managers_only(&caller)?;
     query.must_be_real()?;
     let access = access(&api)?;
-    let new: NewUser = serde_json::from_value(body.required()?)
-        .map_err(|e| ApiError::bad_request(format!("the request cannot be read: {e}")))?;
+    let new: NewUser = body.read()?;
     if let Some(mistake) = new.mistake() {
         return Err(ApiError::bad_request(mistake));
     }
-    if !new.is_within(&caller) {
+    if !caller.may_give(new.role, &new.namespaces, &new.classes) {
         let message = "nobody can give others more than he may do himself: a role, namespaces or classes are too many";
         return Err(ApiError::forbidden(message));
     }
@@ -308,11 +313,7 @@ async fn create(
             let message = "only an admin of everything says who somebody is at the OpenID issuer";
             return Err(ApiError::forbidden(message));
         }
-        let all = access.users.all();
-        let own = all
-            .iter()
-            .map(|user| UserReport::from(&**user).into_request());
-        if own.filter(|user| user.is_within(&caller)).count() >= USERS_OF_AN_ADMIN {
+        if managed(access, &caller).len() >= USERS_OF_AN_ADMIN {
             let message =
                 format!("there are {USERS_OF_AN_ADMIN} users already whom you manage; revoke some");
             return Err(ApiError::forbidden(message));
@@ -348,26 +349,12 @@ async fn end(
             format!("there is no user {name} who can sign in"),
         )
     };
-    let all = access.users.all();
-    let user = all
-        .iter()
-        .find(|user| user.metadata.name == name)
-        .ok_or_else(missing)?;
-    if !UserReport::from(&**user).into_request().is_within(&caller) {
-        return Err(missing());
-    }
-    let uid = user.uid().to_owned();
-    revoke(&*api.store, &name, &uid)
-        .await?
-        .ok_or_else(missing)?;
-    within(|| {
-        !access
-            .users
-            .all()
-            .iter()
-            .any(|other| other.uid() == uid && is_active(other))
-    })
-    .await;
+    let users = managed(access, &caller);
+    let user = users.iter().find(|user| user.metadata.name == name);
+    let uid = user.ok_or_else(missing)?.uid();
+    revoke(&*api.store, &name, uid).await?.ok_or_else(missing)?;
+    let is_still_in = |user: &Arc<User>| user.uid() == uid && is_active(user);
+    within(|| !access.users.all().iter().any(is_still_in)).await;
     Ok(Json(json!({"revoked": name})))
 }
 

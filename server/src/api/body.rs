@@ -5,10 +5,10 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
-use axum::response::IntoResponse;
 use ipledger_core::api::Kind;
 use json_patch::PatchOperation;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_saphyr::budget::BudgetBreach as Breach;
 use serde_saphyr::{Error as YamlError, UserMessageFormatter};
@@ -101,6 +101,12 @@ impl ObjectBody {
     pub(super) fn required(self) -> Result<Value, ApiError> {
         self.0
             .ok_or_else(|| ApiError::bad_request("the request has no body; send the object"))
+    }
+
+    /// The same, as a request of our own paths.
+    pub(super) fn read<T: DeserializeOwned>(self) -> Result<T, ApiError> {
+        serde_json::from_value(self.required()?)
+            .map_err(|e| ApiError::bad_request(format!("the request cannot be read: {e}")))
     }
 }
 
@@ -258,12 +264,11 @@ async fn receive(request: Request, state: &ApiState) -> Result<Bytes, ApiError> 
         check_signed_in(access, &account)?;
     }
     body.map_err(|rejection| {
-        let text = rejection.body_text();
-        if rejection.into_response().status() == StatusCode::PAYLOAD_TOO_LARGE {
+        if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE {
             let message = format!("the body has more than {MAX_BODY_BYTES} bytes");
             return ApiError::new(Reason::RequestEntityTooLarge, message);
         }
-        ApiError::bad_request(text)
+        ApiError::bad_request(rejection.body_text())
     })
 }
 

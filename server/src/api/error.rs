@@ -12,6 +12,8 @@ use super::managers::Conflict;
 
 /// Seconds after which a client may try again what was not available.
 const RETRY_AFTER: u64 = 1;
+/// The detail of a `Status` that says so.
+const RETRY_DETAIL: &str = "retryAfterSeconds";
 
 /// Why a request failed, in the words of Kubernetes (which has none for a request that does not
 /// arrive: `RequestTimeout` is ours).
@@ -65,8 +67,6 @@ pub(crate) struct ApiError {
     pub(super) reason: Reason,
     message: String,
     details: Map<String, Value>,
-    /// Only where nothing was written: clients repeat any request that is answered with it.
-    retry_after: Option<u64>,
     /// Another writer came between the read and the write; on a newer state the write may succeed.
     pub(super) is_race: bool,
 }
@@ -77,7 +77,6 @@ impl ApiError {
             reason,
             message: message.into(),
             details: Map::new(),
-            retry_after: None,
             is_race: false,
         }
     }
@@ -134,19 +133,15 @@ impl ApiError {
     /// A revision that the store has not reached.
     pub(super) fn from_the_future(current: impl std::fmt::Display) -> ApiError {
         let message = format!("Too large resource version: the store is at {current}");
-        let mut error = ApiError::new(Reason::Timeout, &message).retry();
         let causes = json!([{"reason": "ResourceVersionTooLarge", "message": message}]);
-        error.details.insert("causes".to_owned(), causes);
-        error
+        let error = ApiError::new(Reason::Timeout, message).retry();
+        error.with("causes", causes)
     }
 
     /// Names the fields that are to blame.
-    pub(super) fn with_causes(mut self, errors: &[FieldError]) -> ApiError {
+    pub(super) fn with_causes(self, errors: &[FieldError]) -> ApiError {
         let cause = |e: &FieldError| json!({"reason": "FieldValueInvalid", "message": e.message, "field": e.field});
-        let causes = errors.iter().map(cause).collect();
-        self.details
-            .insert("causes".to_owned(), Value::Array(causes));
-        self
+        self.with("causes", Value::from_iter(errors.iter().map(cause)))
     }
 
     /// Others have set fields that an apply wants to be different.
@@ -166,23 +161,22 @@ impl ApiError {
             json!({"reason": "FieldManagerConflict",
             "message": with(conflict), "field": conflict.field})
         });
-        let mut error = ApiError::new(Reason::Conflict, message);
-        error.details.insert("causes".to_owned(), causes.collect());
-        error
+        ApiError::new(Reason::Conflict, message).with("causes", Value::from_iter(causes))
     }
 
-    fn about(mut self, key: &Key, kind: &str) -> ApiError {
-        self.details.insert("name".to_owned(), json!(key.name));
-        self.details
-            .insert("group".to_owned(), json!(key.kind.group()));
-        self.details.insert("kind".to_owned(), json!(kind));
-        self
+    fn about(self, key: &Key, kind: &str) -> ApiError {
+        self.with("name", key.name.as_str())
+            .with("group", key.kind.group())
+            .with("kind", kind)
     }
 
-    fn retry(mut self) -> ApiError {
-        self.retry_after = Some(RETRY_AFTER);
-        self.details
-            .insert("retryAfterSeconds".to_owned(), json!(RETRY_AFTER));
+    /// Only where nothing was written: clients repeat any request that is answered with it.
+    fn retry(self) -> ApiError {
+        self.with(RETRY_DETAIL, RETRY_AFTER)
+    }
+
+    fn with(mut self, detail: &str, value: impl Into<Value>) -> ApiError {
+        self.details.insert(detail.to_owned(), value.into());
         self
     }
 
@@ -193,8 +187,8 @@ impl ApiError {
             "message": self.message, "reason": self.reason,
             "code": self.reason.code().as_u16(),
         });
-        if let (Value::Object(status), false) = (&mut status, self.details.is_empty()) {
-            status.insert("details".to_owned(), Value::Object(self.details.clone()));
+        if !self.details.is_empty() {
+            status["details"] = self.details.clone().into();
         }
         status
     }
@@ -219,9 +213,7 @@ impl From<StoreError> for ApiError {
             ),
             StoreError::AlreadyExists { key, uid, .. } => {
                 let message = format!("{} already exists", resource(&key));
-                let mut error = about(Reason::AlreadyExists, &key, message);
-                error.details.insert("uid".to_owned(), json!(uid));
-                error
+                about(Reason::AlreadyExists, &key, message).with("uid", uid)
             }
             StoreError::Conflict { key } => {
                 let message = format!(
@@ -299,19 +291,16 @@ impl IntoResponse for ApiError {
             tracing::error!(message = %self.message, "a request failed");
         }
         let mut response = (self.reason.code(), Json(self.to_status())).into_response();
+        let headers = response.headers_mut();
         if matches!(self.reason, Reason::TooManyRequests | Reason::Unauthorized) {
             // What else comes on this connection is not worth its memory.
-            let end = HeaderValue::from_static("close");
-            response.headers_mut().insert(header::CONNECTION, end);
+            headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
         }
         if self.reason == Reason::Unauthorized {
-            let how = HeaderValue::from_static("Bearer");
-            response.headers_mut().insert(header::WWW_AUTHENTICATE, how);
+            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
-        if let Some(seconds) = self.retry_after {
-            response
-                .headers_mut()
-                .insert(header::RETRY_AFTER, HeaderValue::from(seconds));
+        if self.details.contains_key(RETRY_DETAIL) {
+            headers.insert(header::RETRY_AFTER, RETRY_AFTER.into());
         }
         response
     }

@@ -104,18 +104,11 @@ fn collect(value: &Value, schema: &Value, path: &mut Path, fields: &mut Fields) 
 
 /// Puts what `from` sets over `to`.
 pub(super) fn merge(to: &mut Value, from: &Value, schema: &Value) {
-    let is_granular = |value: &Value| match value {
-        Value::Object(_) => true,
-        Value::Array(_) => ["set", "map"].contains(
-            &schema["x-kubernetes-list-type"]
-                .as_str()
-                .unwrap_or_default(),
-        ),
-        _ => false,
+    let list_type = schema["x-kubernetes-list-type"].as_str();
+    let is_granular = |value: &Value| {
+        value.is_object() || (value.is_array() && matches!(list_type, Some("set" | "map")))
     };
-    let is_empty =
-        from.as_object().is_some_and(Map::is_empty) || from.as_array().is_some_and(Vec::is_empty);
-    if is_empty && is_granular(from) && is_granular(to) {
+    if is_empty(from) && is_granular(from) && is_granular(to) {
         // It is there, and that is all that is wanted.
         return;
     }
@@ -137,6 +130,10 @@ pub(super) fn merge(to: &mut Value, from: &Value, schema: &Value) {
         }
         _ => to.clone_from(from),
     }
+}
+
+fn is_empty(value: &Value) -> bool {
+    value.as_object().is_some_and(Map::is_empty) || value.as_array().is_some_and(Vec::is_empty)
 }
 
 fn is_at(item: &Value, step: &str) -> bool {
@@ -189,11 +186,6 @@ pub(super) fn remove(value: &mut Value, path: &[String]) {
             return;
         };
         remove(inner, rest);
-        let is_empty = |value: &Value| match value {
-            Value::Object(fields) => fields.is_empty(),
-            Value::Array(items) => items.is_empty(),
-            _ => false,
-        };
         if !is_empty(inner) {
             return;
         }
@@ -234,24 +226,13 @@ pub(super) fn read(written: &Value) -> Fields {
 /// Writes `FieldsV1`.
 pub(super) fn write(fields: &Fields) -> Value {
     let mut root = json!({});
-    for path in fields {
-        let place = path.iter().fold(&mut root, |at, step| {
-            if at.is_null() {
-                *at = json!({});
+    // Backwards, so that the fields below a field are there before it.
+    for path in fields.iter().rev() {
+        match path.iter().fold(&mut root, |at, step| &mut at[step]) {
+            Value::Object(below) if !below.is_empty() => {
+                drop(below.insert(".".to_owned(), json!({})))
             }
-            &mut at[step.as_str()]
-        });
-        if place.is_null() {
-            *place = json!({});
-        }
-    }
-    // What has other fields below it is a field itself.
-    for path in fields {
-        let place = path.iter().try_fold(&mut root, |at, step| at.get_mut(step));
-        if let Some(Value::Object(place)) = place
-            && !place.is_empty()
-        {
-            place.insert(".".to_owned(), json!({}));
+            place => *place = json!({}),
         }
     }
     root

@@ -10,7 +10,6 @@ use ipledger_core::blocks::{Assign, Blocks, Place, Refused, Release, Reply, Requ
 use ipledger_core::gc::{Rule, survivors};
 use ipledger_core::net::{AddressError, Ip, IpRange};
 use ipledger_core::store::{ListOptions, ReadAt, StoreError, StoreExt};
-use serde::de::DeserializeOwned;
 
 use super::ApiState;
 use super::access::Wrote;
@@ -19,10 +18,9 @@ use super::error::{ApiError, Reason};
 use super::overlap;
 use super::query::Query;
 use crate::access::Caller;
-use crate::ipam::openapi;
 use crate::ipam::{
     AssignRequest, Assigned, AssignedAddress, BlockReport, LeakReport, LeaksReport, PoolReport,
-    ReleaseRequest, Released, UsageReport, Workload,
+    ReleaseRequest, Released, UsageReport, Workload, openapi,
 };
 
 /// So many nodes or pods are named in one sentence.
@@ -40,12 +38,6 @@ pub(super) fn router() -> Router<ApiState> {
 /// What a collector tells.
 pub(super) fn leaks_router() -> Router<ApiState> {
     Router::new().route("/ipam/v1/leaks", get(leaks))
-}
-
-fn read<T: DeserializeOwned>(body: ObjectBody) -> Result<T, ApiError> {
-    let wrong =
-        |e: serde_json::Error| ApiError::bad_request(format!("the request cannot be read: {e}"));
-    serde_json::from_value(body.required()?).map_err(wrong)
 }
 
 fn blocks(api: &ApiState) -> Result<&Blocks, ApiError> {
@@ -108,7 +100,7 @@ async fn assign(
 ) -> Result<(Extension<Wrote>, Json<Assigned>), ApiError> {
     own_node(&caller)?;
     query.must_be_real()?;
-    let asked: AssignRequest = read(body)?;
+    let asked: AssignRequest = body.read()?;
     let node = node(&api, &caller, &asked.node)?;
     let blocks = blocks(&api)?;
     let is_open = asked.ipv4.is_none() && asked.ipv6.is_none() && asked.ips.is_empty();
@@ -173,7 +165,7 @@ async fn release(
 ) -> Result<(Extension<Wrote>, Json<Released>), ApiError> {
     own_node(&caller)?;
     query.must_be_real()?;
-    let mut asked: ReleaseRequest = read(body)?;
+    let mut asked: ReleaseRequest = body.read()?;
     let only = asked.ip.as_deref().map(ip).transpose()?;
     if asked.node.is_none() && asked.handle.is_none() && only.is_none() {
         return Err(ApiError::bad_request(
@@ -264,18 +256,13 @@ async fn holder(
         .map(|(_, node, handle)| (node.to_owned(), handle.to_owned()))
         .collect();
     meant.dedup();
-    match (meant.pop(), meant.as_slice()) {
-        (found, []) => Ok(found),
-        (last, others) => {
-            let all = others.iter().chain(&last);
-            let nodes: Vec<&str> = all.map(|(node, _)| node.as_str()).collect();
-            let message = format!(
-                "several nodes have that handle: {}; name one",
-                nodes.join(", ")
-            );
-            Err(ApiError::new(Reason::Conflict, message))
-        }
+    if meant.len() > 1 {
+        let nodes: Vec<&str> = meant.iter().map(|(node, _)| node.as_str()).collect();
+        let nodes = nodes.join(", ");
+        let message = format!("several nodes have that handle: {nodes}; name one");
+        return Err(ApiError::new(Reason::Conflict, message));
     }
+    Ok(meant.pop())
 }
 
 async fn usage(State(api): State<ApiState>, caller: Caller) -> Result<Json<UsageReport>, ApiError> {

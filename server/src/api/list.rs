@@ -54,7 +54,7 @@ pub(super) async fn answer(
     for corrupt in &page.corrupt {
         warnings.add(format!("left out: {corrupt}"));
     }
-    let mut list = List {
+    let list = List {
         store,
         kind,
         options,
@@ -65,9 +65,9 @@ pub(super) async fn answer(
     };
     let mut first = list.opening();
     let body = match list.write(page, &mut first)? {
-        Rest::None => Body::from(first),
-        Rest::More => {
-            let rest = stream::try_unfold(Some(list), next_piece);
+        None => Body::from(first),
+        rest => {
+            let rest = stream::try_unfold(rest, next_piece);
             Body::from_stream(stream::once(ready(Ok(first))).chain(rest))
         }
     };
@@ -107,14 +107,14 @@ async fn first_page(
 }
 
 async fn next_piece(list: Option<List>) -> Result<Option<(Vec<u8>, Option<List>)>, StoreError> {
-    let Some(mut list) = list else {
+    let Some(list) = list else {
         return Ok(None);
     };
     let page = list.store.list(list.kind, &list.options).await;
     let page = page.inspect_err(|error| tracing::warn!(%error, "a list is cut off"))?;
     let mut piece = Vec::new();
     let rest = list.write(page, &mut piece)?;
-    Ok(Some((piece, (rest == Rest::More).then_some(list))))
+    Ok(Some((piece, rest)))
 }
 
 struct List {
@@ -126,12 +126,6 @@ struct List {
     limit: usize,
     page_size: usize,
     sent: usize,
-}
-
-#[derive(PartialEq)]
-enum Rest {
-    None,
-    More,
 }
 
 impl List {
@@ -156,7 +150,8 @@ impl List {
     }
 
     /// Writes the items of a page. The metadata follows the last one, because only then is the continue token known.
-    fn write(&mut self, page: ListPage, to: &mut Vec<u8>) -> Result<Rest, StoreError> {
+    /// Returns the list if another page follows.
+    fn write(mut self, page: ListPage, to: &mut Vec<u8>) -> Result<Option<List>, StoreError> {
         for corrupt in &page.corrupt {
             tracing::error!(error = %corrupt, "an object cannot be read; it is left out of a list");
         }
@@ -174,13 +169,13 @@ impl List {
         if page.continue_token.is_some() && self.limit > self.page_size.max(self.sent) {
             self.options.continue_token = page.continue_token;
             self.options.limit = Some(self.page_size.min(self.limit - self.sent));
-            return Ok(Rest::More);
+            return Ok(Some(self));
         }
         let mut metadata = json!({"resourceVersion": page.revision});
         if let Some(token) = page.continue_token {
             metadata["continue"] = token.into();
         }
         to.extend(format!("],\"metadata\":{metadata}}}").bytes());
-        Ok(Rest::None)
+        Ok(None)
     }
 }

@@ -3,14 +3,13 @@
 //! It is written down from the first server-side apply on. Before that nobody asks for it, and it would take more room than the
 //! object.
 
-use std::time::SystemTime;
-
 use ipledger_core::api::{GROUP, Object, Timestamp};
 use ipledger_core::store::Part;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::fields::{self, Fields, Path};
+use crate::clock;
 
 /// Where it is written, in the metadata.
 pub(super) const FIELD: &str = "managedFields";
@@ -108,18 +107,18 @@ pub(super) struct Conflict {
 impl Managers {
     /// Those that an object names; `None` if it has not been written down.
     fn of(object: &Object) -> Option<Managers> {
-        let written = object.metadata.extra.get(FIELD)?;
+        Managers::read(object.metadata.extra.get(FIELD)?)
+    }
+
+    fn read(written: &Value) -> Option<Managers> {
         let managers = Vec::<Manager>::deserialize(written).ok()?;
         (!managers.is_empty()).then_some(Managers(managers))
     }
 
-    fn store(mut self, object: &mut Object) {
+    /// Writes down those that have set something.
+    fn write(mut self) -> Value {
         self.0.retain(|manager| manager.fields != json!({}));
-        let extra = &mut object.metadata.extra;
-        match serde_json::to_value(self.0) {
-            Ok(all) => drop(extra.insert(FIELD.to_owned(), all)),
-            Err(_) => drop(extra.remove(FIELD)),
-        }
+        json!(self.0)
     }
 
     /// Takes fields from all but this one.
@@ -133,10 +132,8 @@ impl Managers {
     /// Before `ipledger apply`. A line that is taken out of its manifest has to leave the object, also if a create, an edit
     /// or an apply from a client's side had set the same. Other managers share such a field, as in Kubernetes.
     fn take_over(&mut self, own: &Manager, current: &Object, wanted: &Fields, now: Timestamp) {
-        let is_first = !self
-            .0
-            .iter()
-            .any(|other| other.operation == Operation::Apply);
+        let is_update = |other: &Manager| other.operation == Operation::Update;
+        let is_first = self.0.iter().all(is_update);
         let of = |object: &Object| {
             fields::of(&writable(object, Part::Main), fields::schema(object.kind))
         };
@@ -151,23 +148,18 @@ impl Managers {
             None => Fields::new(),
         };
         let taken = &inherited | wanted;
-        for other in self
-            .0
-            .iter_mut()
-            .filter(|other| other.operation == Operation::Update)
-        {
+        for other in self.0.iter_mut().filter(|other| is_update(other)) {
             other.put(&(&fields::read(&other.fields) - &taken), now);
         }
-        if let Some(own) = self.find_or_add(own.clone()) {
-            own.put(&(&fields::read(&own.fields) | &inherited), now);
-        }
+        let own = self.find_or_add(own.clone());
+        own.put(&(&fields::read(&own.fields) | &inherited), now);
     }
 
-    fn find_or_add(&mut self, wanted: Manager) -> Option<&mut Manager> {
-        if !self.0.iter().any(|manager| manager.is(&wanted)) {
-            self.0.push(wanted.clone());
+    fn find_or_add(&mut self, wanted: Manager) -> &mut Manager {
+        match self.0.iter().position(|manager| manager.is(&wanted)) {
+            Some(place) => &mut self.0[place],
+            None => self.0.push_mut(wanted),
         }
-        self.0.iter_mut().find(|manager| manager.is(&wanted))
     }
 }
 
@@ -206,19 +198,15 @@ pub(super) fn note(current: &Object, new: &mut Object, name: &str, part: Part) {
     let sent = new.metadata.extra.remove(FIELD);
     // As in Kubernetes: who writes the status has no say in whose the rest is.
     let sent = sent.filter(|_| part == Part::Main);
-    let is_reset = sent == Some(json!([{}]));
-    let mut sent_with = current.clone();
-    sent_with
-        .metadata
-        .extra
-        .extend(sent.map(|sent| (FIELD.to_owned(), sent)));
-    let Some(mut managers) = Managers::of(&sent_with).or_else(|| Managers::of(current)) else {
-        return;
-    };
-    if is_reset {
+    if sent == Some(json!([{}])) {
+        // The way to reset them.
         return;
     }
-    let now = Timestamp::from(SystemTime::now());
+    let sent = sent.as_ref().and_then(Managers::read);
+    let Some(mut managers) = sent.or_else(|| Managers::of(current)) else {
+        return;
+    };
+    let now = clock::now();
     let schema = fields::schema(current.kind);
     let (before, after) = (writable(current, part), writable(new, part));
     let has = fields::of(&after, schema);
@@ -228,13 +216,14 @@ pub(super) fn note(current: &Object, new: &mut Object, name: &str, part: Part) {
     if !changed.is_empty() {
         let own = Manager::new(name, Operation::Update, current, part);
         managers.take(&changed, &own, now);
-        if let Some(own) = managers.find_or_add(own) {
-            let all = fields::read(&own.fields);
-            let all = all.union(&changed).filter(|path| has.contains(*path));
-            own.put(&all.cloned().collect(), now);
-        }
+        let own = managers.find_or_add(own);
+        let all = fields::read(&own.fields);
+        let all = all.union(&changed).filter(|path| has.contains(*path));
+        own.put(&all.cloned().collect(), now);
     }
-    managers.store(new);
+    new.metadata
+        .extra
+        .insert(FIELD.to_owned(), managers.write());
 }
 
 /// What comes of an apply: the object with the fields of `config`, without those that this manager has applied before and no
@@ -249,7 +238,7 @@ pub(super) fn apply(
     part: Part,
     is_forced: bool,
 ) -> Result<Value, Vec<Conflict>> {
-    let now = Timestamp::from(SystemTime::now());
+    let now = clock::now();
     let schema = fields::schema(config.kind);
     let sets = writable(config, part);
     let mut wanted = fields::of(&sets, schema);
@@ -298,33 +287,31 @@ pub(super) fn apply(
     let others: Fields = others
         .flat_map(|other| fields::read(&other.fields))
         .collect();
-    if let Some(own) = managers.find_or_add(own) {
-        let is_wanted = |path: &Path| {
-            let mut all = wanted.iter().chain(&others);
-            // What has something of somebody in it stays.
-            all.any(|other| other.starts_with(path))
-        };
-        for path in fields::read(&own.fields).difference(&wanted) {
-            if !is_wanted(path) && (!is_own_apply || !is_finalizer_of_the_ledger(path)) {
-                fields::remove(&mut after, path);
-            }
+    let own = managers.find_or_add(own);
+    let is_wanted = |path: &Path| {
+        let mut all = wanted.iter().chain(&others);
+        // What has something of somebody in it stays.
+        all.any(|other| other.starts_with(path))
+    };
+    for path in fields::read(&own.fields).difference(&wanted) {
+        if !is_wanted(path) && (!is_own_apply || !is_finalizer_of_the_ledger(path)) {
+            fields::remove(&mut after, path);
         }
-        // The core has added the uid to the name that was applied. Alone it names nobody.
-        if after
-            .pointer("/spec/claimRef")
-            .is_some_and(|claim| claim["name"].is_null() || claim["namespace"].is_null())
-        {
-            fields::remove(&mut after, &["f:spec", "f:claimRef"].map(str::to_owned));
-        }
-        // An object that was emptied may be wanted empty.
-        fields::merge(&mut after, &sets, schema);
-        own.put(&wanted, now);
     }
+    // The core has added the uid to the name that was applied. Alone it names nobody.
+    if after
+        .pointer("/spec/claimRef")
+        .is_some_and(|claim| claim["name"].is_null() || claim["namespace"].is_null())
+    {
+        fields::remove(&mut after, &["f:spec", "f:claimRef"].map(str::to_owned));
+    }
+    // An object that was emptied may be wanted empty.
+    fields::merge(&mut after, &sets, schema);
+    own.put(&wanted, now);
     if is_own_apply || !allowed.is_null() {
         note_for_clients(&mut after, config);
     }
-    managers.0.retain(|manager| manager.fields != json!({}));
-    after["metadata"][FIELD] = json!(managers.0);
+    after["metadata"][FIELD] = managers.write();
     Ok(after)
 }
 

@@ -92,7 +92,7 @@ pub struct ApiState {
     store: Arc<dyn Store>,
     ready: Arc<Ready>,
     metrics: Arc<Metrics>,
-    stop: Option<flag::Receiver<bool>>,
+    stop: flag::Receiver<bool>,
     pub(crate) blocks: Option<Arc<Blocks>>,
     pub(crate) collector: Arc<AtWork>,
     /// The only node whose blocks are assigned here.
@@ -102,8 +102,8 @@ pub struct ApiState {
     /// Whether objects are pruned, defaulted and validated by the schemas of their kinds.
     schemas: bool,
     turns: Arc<turns::Turns>,
-    pool_reads: Arc<SharedReads<(), Result<Arc<overlap::Pools>, StoreError>>>,
-    namespace_reads: Arc<SharedReads<Key, Result<Object, StoreError>>>,
+    pool_reads: Arc<SharedReads<Result<Arc<overlap::Pools>, StoreError>>>,
+    namespace_reads: Arc<turns::InUse<Key, SharedReads<Result<Object, StoreError>>>>,
 }
 
 impl ApiState {
@@ -113,7 +113,7 @@ impl ApiState {
             store,
             ready: Arc::new(|| Ok(())),
             metrics: Arc::new(String::new),
-            stop: None,
+            stop: flag::channel(false).1,
             blocks: None,
             collector: Arc::new(|| None),
             node: None,
@@ -157,18 +157,15 @@ impl ApiState {
     /// soon, so that a graceful stop does not wait for them.
     #[must_use]
     pub fn with_stop(mut self, stop: flag::Receiver<bool>) -> ApiState {
-        self.stop = Some(stop);
+        self.stop = stop;
         self
     }
 
-    /// Returns when the server stops.
-    async fn stopped(self) {
-        if let Some(mut stop) = self.stop
-            && stop.wait_for(|stop| *stop).await.is_ok()
-        {
-            return;
+    /// Returns when the server stops; never, if nobody can stop it.
+    async fn stopped(mut self) {
+        if self.stop.wait_for(|stop| *stop).await.is_err() {
+            std::future::pending().await
         }
-        std::future::pending().await
     }
 }
 
@@ -198,7 +195,7 @@ pub fn router(state: ApiState) -> Router {
 /// Blocks of one node or of all, probes and metrics.
 #[cfg(feature = "kube")]
 pub(crate) fn agent(state: ApiState, node: Option<String>) -> Router {
-    let router = Router::new().merge(health::router()).merge(ipam::router());
+    let router = health::router().merge(ipam::router());
     for_this_machine(router, ApiState { node, ..state })
 }
 

@@ -16,7 +16,8 @@ pub(super) async fn provide(api: &ApiState, of: &Key, run: Run) -> Result<(), St
     }
     let (store, key) = (&*api.store, Key::cluster(Kind::Namespace, &of.namespace));
     let read = store.get(&key, ReadAt::Latest);
-    match api.namespace_reads.get(key.clone(), read).await {
+    let found = api.namespace_reads.get(key.clone()).share(read).await;
+    match found {
         Ok(found) if found.metadata.is_deleting() => Err(StoreError::Forbidden {
             key: of.clone(),
             reason: format!(

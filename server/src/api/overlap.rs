@@ -56,7 +56,7 @@ pub(super) async fn check(
     let (store, key) = (&*api.store, new.key());
     let read = Pools::read(store, Some(&key)).map_ok(Arc::new);
     let pools = match new.kind {
-        Kind::IPAddress => api.pool_reads.get((), read).await?,
+        Kind::IPAddress => api.pool_reads.share(read).await?,
         _ => read.await?,
     };
     let found = match new.kind {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use prost::Message;
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::error::ApiError;
@@ -39,7 +40,7 @@ struct AccessSpec {
     page: Option<Page>,
 }
 
-#[derive(Clone, PartialEq, Message)]
+#[derive(Clone, PartialEq, Message, Serialize)]
 struct Resource {
     #[prost(string, tag = "1")]
     namespace: String,
@@ -57,7 +58,7 @@ struct Resource {
     name: String,
 }
 
-#[derive(Clone, PartialEq, Message)]
+#[derive(Clone, PartialEq, Message, Serialize)]
 struct Page {
     #[prost(string, tag = "1")]
     path: String,
@@ -143,12 +144,11 @@ pub(super) fn review(bytes: &[u8]) -> Result<Value, ApiError> {
     let spec = AccessReview::decode(&*frame.raw).map_err(wrong)?.spec;
     let AccessSpec { resource, page } = spec.unwrap_or_default();
     let mut spec = json!({});
-    if let Some(r) = resource {
-        spec["resourceAttributes"] = json!({"namespace": r.namespace, "verb": r.verb, "group": r.group,
-            "version": r.version, "resource": r.resource, "subresource": r.subresource, "name": r.name});
+    if let Some(resource) = resource {
+        spec["resourceAttributes"] = json!(resource);
     }
     if let Some(page) = page {
-        spec["nonResourceAttributes"] = json!({"path": page.path, "verb": page.verb});
+        spec["nonResourceAttributes"] = json!(page);
     }
     Ok(json!({"spec": spec}))
 }

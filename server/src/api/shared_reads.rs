@@ -1,46 +1,35 @@
 //! Concurrent requests that need the same read share one. An import asks for the pools with each address, and for
 //! the namespace with each claim.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
-use std::sync::{Arc, Mutex, PoisonError};
 
-/// Reads of a `T` by a `K`. A request takes only the result of a read that began after it asked, so this is no cache:
+use tokio::sync::Mutex;
+
+/// The reads of one `T`. A request takes only the result of a read that began after it asked, so this is no cache:
 /// it sees every write that was acknowledged before.
-pub(super) struct SharedReads<K, T>(Mutex<BTreeMap<K, Arc<Reads<T>>>>);
-
-/// The reads by one key.
-struct Reads<T> {
+pub(super) struct SharedReads<T> {
     begun: AtomicU64,
     /// The number and the result of the last one. Locked during a read.
-    last: tokio::sync::Mutex<Option<(u64, T)>>,
+    last: Mutex<Option<(u64, T)>>,
 }
 
-impl<K, T> Default for SharedReads<K, T> {
+// Not derived, because that would ask for `T: Default`.
+impl<T> Default for SharedReads<T> {
     fn default() -> Self {
-        SharedReads(Mutex::default())
+        let (begun, last) = Default::default();
+        SharedReads { begun, last }
     }
 }
 
-impl<K: Ord, T: Clone> SharedReads<K, T> {
-    /// The result of this read, or of another request's read by the same key.
-    pub(super) async fn get(&self, key: K, read: impl Future<Output = T>) -> T {
-        let reads = {
-            let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            // Forgets the keys that nobody waits for.
-            all.retain(|_, reads| Arc::strong_count(reads) > 1);
-            let reads = all.entry(key).or_insert_with(|| {
-                let (begun, last) = Default::default();
-                Arc::new(Reads { begun, last })
-            });
-            Arc::clone(reads)
-        };
-        let too_early = reads.begun.load(SeqCst);
-        let mut last = reads.last.lock().await;
+impl<T: Clone> SharedReads<T> {
+    /// The result of this read, or of another request's.
+    pub(super) async fn share(&self, read: impl Future<Output = T>) -> T {
+        let too_early = self.begun.load(SeqCst);
+        let mut last = self.last.lock().await;
         if let Some((_, result)) = last.as_ref().filter(|(number, _)| *number > too_early) {
             return result.clone();
         }
-        let number = reads.begun.fetch_add(1, SeqCst) + 1;
+        let number = self.begun.fetch_add(1, SeqCst) + 1;
         let result = read.await;
         *last = Some((number, result.clone()));
         result
@@ -55,11 +44,12 @@ mod tests {
     use tokio::time::{Instant, sleep, timeout};
 
     use super::*;
+    use crate::api::turns::InUse;
 
     /// For requests by these keys at these seconds: the second at which the read that answers each one began. A read
     /// takes ten seconds, and a request with `!` behind its key gives up after five.
     async fn answered(requests: &[(&str, u64)]) -> Vec<Option<u64>> {
-        let (reads, start) = (&SharedReads::default(), Instant::now());
+        let (reads, start) = (&InUse::<_, SharedReads<_>>::default(), Instant::now());
         let requests = requests.iter().map(|(key, at)| async move {
             sleep(Duration::from_secs(*at)).await;
             let read = async {
@@ -68,8 +58,8 @@ mod tests {
                 began
             };
             let patience = Duration::from_secs(if key.ends_with('!') { 5 } else { 100 });
-            let answer = reads.get(key.trim_end_matches('!'), read);
-            timeout(patience, answer).await.ok()
+            let reads = reads.get(key.trim_end_matches('!'));
+            timeout(patience, reads.share(read)).await.ok()
         });
         join_all(requests).await
     }

@@ -111,10 +111,7 @@ fn merge_list(name: &str, list: &mut Vec<Value>, items: &[Value]) {
         match (place, item[DIRECTIVE] == "delete") {
             (Some(place), true) => drop(list.remove(place)),
             (None, true) => {}
-            (Some(place), false) => list
-                .get_mut(place)
-                .into_iter()
-                .for_each(|at| merge(at, item)),
+            (Some(place), false) => merge(&mut list[place], item),
             (None, false) => list.push(without_directives(item)),
         }
     }

@@ -1,14 +1,13 @@
 //! Tables, as `kubectl get` and `ipledger get` ask for them. Their columns are in [`crate::tables`].
 
-use std::time::SystemTime;
-
 use axum::http::{HeaderMap, header};
-use ipledger_core::api::{Kind, Object, Timestamp};
+use ipledger_core::api::{Kind, Object};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::error::ApiError;
 use super::query::Query;
+use crate::clock::now;
 use crate::tables::Columns;
 
 /// What stands in each row beside the cells.
@@ -92,9 +91,7 @@ impl Table {
     }
 
     pub(super) fn row(self, object: &Object) -> Value {
-        let cells = self
-            .columns
-            .cells(object, Timestamp::from(SystemTime::now()));
+        let cells = self.columns.cells(object, now());
         match self.beside {
             Beside::Nothing => json!({"cells": cells}),
             Beside::Object => json!({"cells": cells, "object": object}),

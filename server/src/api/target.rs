@@ -57,15 +57,9 @@ impl Target {
 
     /// What was read, if the caller may see it. Whether there is such an object is not said otherwise.
     pub(super) fn shown(&self, read: Result<Object, ApiError>) -> Result<Object, ApiError> {
-        let holder = |object: &Object| {
-            let claim = object.fields.get("spec")?.get("claimRef")?;
-            claim.get("namespace")?.as_str().map(str::to_owned)
-        };
-        let is_shown = |read: &Result<Object, ApiError>| {
-            let namespace = read.as_ref().ok().and_then(holder);
-            may_see_claims(&self.caller, namespace.as_deref())
-        };
-        match self.only_held && !is_shown(&read) {
+        let spec = read.as_ref().ok().and_then(|read| read.fields.get("spec"));
+        let holder = spec.and_then(|spec| spec["claimRef"]["namespace"].as_str());
+        match self.only_held && !may_see_claims(&self.caller, holder) {
             true => Err(forbidden(&self.caller, &self.act(Verb::Get, false))),
             false => read,
         }

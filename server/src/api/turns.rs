@@ -20,17 +20,30 @@ pub(super) enum Subject {
 }
 
 #[derive(Default)]
-pub(super) struct Turns(Mutex<BTreeMap<Subject, Arc<tokio::sync::Mutex<()>>>>);
+pub(super) struct Turns(InUse<Subject, tokio::sync::Mutex<()>>);
 
 impl Turns {
     /// Waits for a turn. It lasts as long as the value.
     pub(super) async fn of(&self, subject: Subject) -> OwnedMutexGuard<()> {
-        let turn = {
-            let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            // Forgets those that nobody waits for.
-            all.retain(|_, turn| Arc::strong_count(turn) > 1);
-            Arc::clone(all.entry(subject).or_default())
-        };
-        turn.lock_owned().await
+        self.0.get(subject).lock_owned().await
+    }
+}
+
+/// One `V` for each key that somebody is at work on.
+pub(super) struct InUse<K, V>(Mutex<BTreeMap<K, Arc<V>>>);
+
+impl<K, V> Default for InUse<K, V> {
+    fn default() -> Self {
+        InUse(Mutex::default())
+    }
+}
+
+impl<K: Ord, V: Default> InUse<K, V> {
+    /// The one that others hold for this key, or a new one.
+    pub(super) fn get(&self, key: K) -> Arc<V> {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // Forgets those that nobody holds.
+        all.retain(|_, value| Arc::strong_count(value) > 1);
+        Arc::clone(all.entry(key).or_default())
     }
 }

@@ -9,23 +9,22 @@
 //! tell is an object older than the watch whose only change ever is one of its metadata.
 
 use std::collections::HashSet;
-use std::hash::{BuildHasher, RandomState};
-use std::sync::Arc;
+use std::convert::Infallible;
+use std::hash::BuildHasher;
+use std::ops::Range;
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use futures::future::{self, Either, FutureExt};
-use futures::stream::{self, StreamExt};
+use futures::future;
+use futures::stream::{self, Stream, StreamExt};
 use ipledger_core::api::{Kind, Object};
-use ipledger_core::store::{
-    Revision, StoreError, WatchEvent, WatchFrom, WatchOptions, WatchStream,
-};
+use ipledger_core::store::{Revision, StoreError, WatchEvent, WatchFrom, WatchOptions};
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::OwnedSemaphorePermit;
-use uuid::Uuid;
+use tokio::time::{Instant, sleep_until};
 
 use super::ApiState;
 use super::error::ApiError;
@@ -33,10 +32,10 @@ use super::query::Query;
 use super::read::{current_revision, explain};
 use super::table::{Form, partial};
 use super::target::Target;
-use crate::access::{Account, Caller};
+use crate::access::Caller;
 
 /// A watch without `timeoutSeconds` ends after 30 to 60 minutes, not all at one time.
-const MIN_TIMEOUT: u64 = 30 * 60;
+const TIMEOUTS: Range<u64> = 30 * 60..60 * 60;
 /// Events that are written at once when they are there at once.
 const BATCH: usize = 64;
 
@@ -52,7 +51,7 @@ pub(super) async fn start(
     // Lasts as long as the stream.
     let turn = match &target.caller {
         Caller::Anybody => None,
-        Caller::User(account) => Some((account.limits.watch()?, Arc::clone(account))),
+        Caller::User(account) => Some(account.limits.watch()?),
     };
     let wanted = query.revision()?;
     let initial = query.flag("sendInitialEvents")?;
@@ -83,8 +82,16 @@ pub(super) async fn start(
         WatchFrom::After(_) => None,
     };
     let bookmarks = query.flag("allowWatchBookmarks")? == Some(true);
-    let mut encoder = Encoder::new(kind, &options, bookmarks, initial == Some(true));
-    encoder.form = form;
+    let selects = !options.labels.is_empty() || !options.fields.is_empty();
+    let encoder = Encoder {
+        kind,
+        shown: HashSet::new(),
+        partial_view: matches!(options.from, WatchFrom::After(_)) && !selects,
+        bookmarks,
+        mark_initial_end: initial == Some(true),
+        form,
+        is_first: true,
+    };
     let events = match api.store.watch(kind, &options).await {
         Ok(events) => events,
         // Clients look for this one inside the stream.
@@ -96,68 +103,44 @@ pub(super) async fn start(
             });
         }
     };
-    let timeout = timeout.map_or_else(default_timeout, u64::from);
-    let body = Body::from_stream(lines(
-        events,
-        encoder,
-        api,
-        Duration::from_secs(timeout).min(at_most.unwrap_or(Duration::MAX)),
-        (turn, opening),
-    ));
+    let timeout = timeout.map_or_else(|| fastrand::u64(TIMEOUTS), u64::from);
+    let timeout = Duration::from_secs(timeout).min(at_most.unwrap_or(Duration::MAX));
+    let events = events.take_until(end(api, target.caller, Instant::now() + timeout));
+    let body = Body::from_stream(lines(events, encoder, turn, opening));
     Ok(([(header::CONTENT_TYPE, "application/json")], body).into_response())
 }
 
-fn default_timeout() -> u64 {
-    let (random, _) = Uuid::new_v4().as_u64_pair();
-    MIN_TIMEOUT + random % MIN_TIMEOUT
-}
-
-/// The turn of a watch, and whose it is.
-type Turn = (OwnedSemaphorePermit, Arc<Account>);
-
-/// The stream as it is sent. It ends with the store's, after `timeout`, when the server stops, and when the user may not have it
-/// any more.
-fn lines(
-    events: WatchStream,
-    mut encoder: Encoder,
-    api: ApiState,
-    timeout: Duration,
-    (turn, mut opening): (Option<Turn>, Option<OwnedSemaphorePermit>),
-) -> impl stream::Stream<Item = Result<Vec<u8>, std::convert::Infallible>> {
-    let end = future::select(
-        Box::pin(tokio::time::sleep(timeout)),
-        Box::pin(api.stopped()),
-    )
-    .map(|end| match end {
-        Either::Left(_) => tracing::debug!("a watch has reached its time limit"),
-        Either::Right(_) => tracing::debug!("a watch ends because the server stops"),
-    });
-    let account = turn.as_ref().map(|(_, account)| Arc::clone(account));
+/// Returns at the deadline, when the server stops, and when the user may not have the watch any more.
+async fn end(api: ApiState, caller: Caller, deadline: Instant) {
     let signed_out = async {
-        match account {
-            Some(account) => account.ended().await,
-            None => future::pending().await,
+        match caller {
+            Caller::User(account) => account.ended().await,
+            Caller::Anybody => future::pending().await,
         }
     };
-    events
-        .take_until(end)
-        .take_until(signed_out.boxed())
-        .ready_chunks(BATCH)
-        .map(move |batch| {
-            let _ = &turn;
-            if batch
-                .iter()
-                .any(|event| matches!(event, Ok(WatchEvent::Synced(_))))
-            {
-                drop(opening.take());
-            }
-            Ok(batch
-                .into_iter()
-                .flat_map(|e| encoder.line(e))
-                .collect::<Vec<u8>>())
-        })
-        // A batch of events that this watch does not show.
-        .filter(|chunk| future::ready(chunk.as_ref().is_ok_and(|bytes| !bytes.is_empty())))
+    tokio::select! {
+        () = sleep_until(deadline) => tracing::debug!("a watch has reached its time limit"),
+        () = api.stopped() => tracing::debug!("a watch ends because the server stops"),
+        () = signed_out => {}
+    }
+}
+
+/// The stream as it is sent. It holds `turn` to its end, and `opening` until all that there was is sent.
+fn lines(
+    events: impl Stream<Item = Result<WatchEvent, StoreError>>,
+    mut encoder: Encoder,
+    turn: Option<OwnedSemaphorePermit>,
+    mut opening: Option<OwnedSemaphorePermit>,
+) -> impl Stream<Item = Result<Vec<u8>, Infallible>> {
+    events.ready_chunks(BATCH).filter_map(move |batch| {
+        let _ = &turn;
+        if batch.iter().any(|e| matches!(e, Ok(WatchEvent::Synced(_)))) {
+            drop(opening.take());
+        }
+        let lines: Vec<u8> = batch.into_iter().flat_map(|e| encoder.line(e)).collect();
+        // A batch may have no event that this watch shows.
+        future::ready((!lines.is_empty()).then_some(Ok(lines)))
+    })
 }
 
 /// Turns events of the store into lines.
@@ -166,7 +149,6 @@ struct Encoder {
     /// What the stream has shown and not taken back, as hashes of uids: a collision costs a wrong
     /// word, a set of uids costs five times the memory.
     shown: HashSet<u64>,
-    hasher: RandomState,
     /// Whether an object can be older than the watch and unchanged until it appears.
     partial_view: bool,
     bookmarks: bool,
@@ -184,20 +166,6 @@ struct Line<'a, T> {
 }
 
 impl Encoder {
-    fn new(kind: Kind, options: &WatchOptions, bookmarks: bool, mark_initial_end: bool) -> Encoder {
-        let selects = !options.labels.is_empty() || !options.fields.is_empty();
-        Encoder {
-            kind,
-            shown: HashSet::new(),
-            hasher: RandomState::new(),
-            partial_view: matches!(options.from, WatchFrom::After(_)) && !selects,
-            bookmarks,
-            mark_initial_end,
-            form: Form::Objects,
-            is_first: true,
-        }
-    }
-
     /// The line of an event; empty for what this watch does not show.
     fn line(&mut self, event: Result<WatchEvent, StoreError>) -> Vec<u8> {
         match event {
@@ -206,8 +174,7 @@ impl Encoder {
                 self.object(change, &object)
             }
             Ok(WatchEvent::Deleted(object)) => {
-                self.shown
-                    .remove(&self.hasher.hash_one(&object.metadata.uid));
+                self.shown.remove(&self.hash(&object));
                 self.object("DELETED", &object)
             }
             Ok(WatchEvent::Bookmark(revision)) => self.bookmark(revision, json!({})),
@@ -240,10 +207,12 @@ impl Encoder {
         line(change, &table)
     }
 
+    fn hash(&self, object: &Object) -> u64 {
+        self.shown.hasher().hash_one(&object.metadata.uid)
+    }
+
     fn applied(&mut self, object: &Object) -> &'static str {
-        let first_time = self
-            .shown
-            .insert(self.hasher.hash_one(&object.metadata.uid));
+        let first_time = self.shown.insert(self.hash(object));
         let meta = &object.metadata;
         let worked_on =
             meta.generation > 1 || meta.is_deleting() || object.fields.contains_key("status");

@@ -1,17 +1,14 @@
 //! POST, PUT and DELETE.
 
-use std::time::SystemTime;
-
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use futures::future::OptionFuture;
-use ipledger_core::api::validate;
-use ipledger_core::api::{Key, Kind, Object, Timestamp};
+use ipledger_core::api::{Key, Kind, Object, validate};
 use ipledger_core::store::rules::{self, Birth, Outcome};
 use ipledger_core::store::{
-    Deletion, FieldError, ListOptions, Part, Preconditions, ReadAt, Revision, Store, StoreError,
+    Deletion, FieldError, ListOptions, Part, Preconditions, ReadAt, Store, StoreError,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -30,6 +27,7 @@ use super::query::{Query, Run};
 use super::target::Target;
 use super::turns::Subject;
 use crate::access::{Caller, check_claim, check_fields, name_class};
+use crate::clock::now;
 
 /// Names that are tried for one `generateName`.
 const NAME_TRIES: usize = 8;
@@ -102,15 +100,8 @@ async fn create_generated(
 /// Five letters and digits that form no words.
 fn random_suffix() -> String {
     const LETTERS: &[u8; 27] = b"bcdfghjklmnpqrstvwxz2456789";
-    let random = Uuid::new_v4();
-    let letter = |byte: &u8| LETTERS.get(usize::from(*byte) % LETTERS.len());
-    random
-        .as_bytes()
-        .iter()
-        .take(5)
-        .filter_map(letter)
-        .map(|b| char::from(*b))
-        .collect()
+    let letter = |_| char::from(LETTERS[fastrand::usize(..LETTERS.len())]);
+    (0..5).map(letter).collect()
 }
 
 async fn create_once(store: &dyn Store, object: Object, run: Run) -> Result<Object, StoreError> {
@@ -218,15 +209,8 @@ pub(super) fn answer(code: StatusCode, object: Object, warnings: Warnings, run: 
 struct DeleteOptions {
     propagation_policy: Option<String>,
     orphan_dependents: Option<bool>,
-    preconditions: Option<DeletePreconditions>,
+    preconditions: Option<Preconditions>,
     dry_run: Option<Vec<String>>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-struct DeletePreconditions {
-    uid: Option<String>,
-    resource_version: Option<Revision>,
 }
 
 impl DeleteOptions {
@@ -374,18 +358,7 @@ fn delete_options(query: &Query, body: Option<Value>) -> Result<(Preconditions, 
     for text in options.dry_run.unwrap_or_default() {
         run = Run::parse(&text)?;
     }
-    let preconditions = options.preconditions.unwrap_or_default();
-    Ok((
-        Preconditions {
-            uid: preconditions.uid,
-            revision: preconditions.resource_version,
-        },
-        run,
-    ))
-}
-
-fn now() -> Timestamp {
-    Timestamp::from(SystemTime::now())
+    Ok((options.preconditions.unwrap_or_default(), run))
 }
 
 #[cfg(test)]

@@ -9,13 +9,10 @@ use super::Component;
 /// Gives the addresses of claims to Services.
 pub const ASSOCIATION: Component = Component {
     name: "association driver",
-    #[cfg(feature = "kube")]
     field_manager: "ipledger-driver-association",
     begin: &|with| {
         let driver = with.executor(Association::new(with.on.settings.pin));
-        let services = Arc::clone(&driver);
-        let refused = move || services.ask(Association::refused);
-        with.on.metrics.set_refused_services(refused);
+        with.on.metrics.at_work().association = Some(Arc::clone(&driver));
         with.controller(driver)
     },
 };

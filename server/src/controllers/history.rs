@@ -11,15 +11,22 @@ use ipledger_core::store::{
 };
 use tokio::sync::Notify;
 
-use super::{Beginning, Component, Working};
+use super::{Component, Working};
 
 /// Writes down who gets which address, so that it can be told later. Under load that is one write every few seconds, and at rest
 /// none.
 pub const HISTORY: Component = Component {
     name: "history",
-    #[cfg(feature = "kube")]
     field_manager: "ipledger-history",
-    begin: &begin,
+    begin: &|with| {
+        Arc::new(History {
+            store: with.store(),
+            clock: with.clock(),
+            keep: with.on.settings.history,
+            seen: Mutex::default(),
+            news: Notify::new(),
+        })
+    },
 };
 
 /// What happens within this time is written at once.
@@ -32,16 +39,6 @@ const CLEANING: Duration = Duration::from_secs(600);
 const MOST: usize = 1_000_000;
 /// The object that further events are added to.
 const LATEST: &str = "latest";
-
-fn begin(with: &Beginning<'_>) -> Arc<dyn Working> {
-    Arc::new(History {
-        store: with.store(),
-        clock: with.clock(),
-        keep: with.on.settings.history,
-        seen: Mutex::default(),
-        news: Notify::new(),
-    })
-}
 
 struct History {
     store: Arc<dyn Store>,
@@ -69,7 +66,6 @@ impl History {
 
     /// Ends only between two writes. One that is dropped may still land, and make the last write fail or repeat it.
     async fn write(&self, mut stopped: BoxFuture<'_, ()>) {
-        let latest = Key::cluster(Kind::IPHistory, LATEST);
         let mut reached = None;
         let mut next_cleaning = Duration::ZERO;
         loop {
@@ -85,7 +81,7 @@ impl History {
                     () = &mut stopped => return,
                     () = self.clock.sleep(TOGETHER) => {}
                 }
-                if let Err(error) = self.add(&latest, &mut reached, self.clock.now()).await {
+                if let Err(error) = self.add(&mut reached).await {
                     tracing::warn!(%error, "who has got addresses is written down later");
                     self.news.notify_one();
                 }
@@ -100,21 +96,14 @@ impl History {
     }
 
     /// Writes what was seen. `reached` is up to when everything was written before this process began.
-    async fn add(
-        &self,
-        latest: &Key,
-        reached: &mut Option<Timestamp>,
-        now: Timestamp,
-    ) -> Result<(), StoreError> {
+    async fn add(&self, reached: &mut Option<Timestamp>) -> Result<(), StoreError> {
         if self.seen().listed.len() < self.kinds().len() {
             // What is yet to come would count as written.
             return Ok(());
         }
-        let found = self
-            .store
-            .find::<IPHistorySpec>(latest, ReadAt::Latest)
-            .await?;
-        let mut record: IPHistory = found.unwrap_or_default();
+        let (latest, now) = (Key::cluster(Kind::IPHistory, LATEST), self.clock.now());
+        let found = self.store.find::<IPHistorySpec>(&latest, ReadAt::Latest);
+        let mut record = found.await?.unwrap_or_default();
         let before = *reached.get_or_insert(record.spec.reached);
         let (count, mut events) = {
             let mut seen = self.seen();
@@ -245,9 +234,7 @@ impl Working for History {
                 return Ok(());
             }
             self.write(stopped).await;
-            let latest = Key::cluster(Kind::IPHistory, LATEST);
-            let last = self.add(&latest, &mut None, self.clock.now()).await;
-            if let Err(error) = last {
+            if let Err(error) = self.add(&mut None).await {
                 tracing::warn!(%error, "the last changes of holders are not in the history");
             }
             Ok(())

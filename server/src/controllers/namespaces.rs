@@ -7,27 +7,24 @@ use ipledger_core::api::{Key, Kind, Namespace, NamespaceSpec};
 use ipledger_core::runtime::{Change, Next, Pass, Reconciler};
 use ipledger_core::store::{ListOptions, Part, Preconditions, ReadAt, Store, StoreError, StoreExt};
 
-use super::{Beginning, Component, Working};
+use super::Component;
 
 /// Empties the namespaces that are being deleted, and says of all whether they are.
 pub const NAMESPACES: Component = Component {
     name: "namespaces",
-    #[cfg(feature = "kube")]
     field_manager: "ipledger-namespaces",
-    begin: &begin,
+    begin: &|with| {
+        with.controller(Arc::new(Namespaces {
+            store: with.store(),
+            left: Mutex::default(),
+        }))
+    },
 };
 
 /// Keeps a namespace that is being deleted until nothing is in it.
 pub(crate) const CONTENT: &str = "local.sdn.cozystack.io/content";
 /// How long to wait for what others still hold.
 const PAUSE: Duration = Duration::from_secs(1);
-
-fn begin(with: &Beginning<'_>) -> Arc<dyn Working> {
-    with.controller(Arc::new(Namespaces {
-        store: with.store(),
-        left: Mutex::default(),
-    }))
-}
 
 /// Whether objects of a kind are deleted with their namespace. Pods are not ours: they are the evidence by which addresses of
 /// blocks are taken back, and run on.

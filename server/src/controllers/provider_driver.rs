@@ -19,10 +19,7 @@ pub(crate) fn provider_driver(
             with.progress.clone(),
             Arc::clone(&with.on.events),
         ));
-        let counted = Arc::clone(&driver);
-        with.on
-            .metrics
-            .set_inventory(move || (counted.inventory(), price));
+        with.on.metrics.at_work().provider = Some((Arc::clone(&driver), price));
         // Its passes take turns anyway, and a stop would wait for all that have begun.
         with.controller_of(1, driver)
     };

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ipledger_core::store::StoreError;
-use ipledger_store_etcd::{EtcdStore, Identity, OpenError, Options, Tls, User};
+use ipledger_store_etcd::{EtcdStore, Identity, OpenError, Options, User};
 
 use super::{EtcdLocation, LedgerError};
 use crate::cli::Exit;
@@ -65,21 +65,15 @@ pub(crate) fn options(location: &EtcdLocation) -> Result<Options, LedgerError> {
     let mut options = Options::parse(&location.url).map_err(LedgerError::BadOption)?;
     match &mut options.tls {
         Some(tls) => {
-            *tls = Tls {
-                ca: location
-                    .ca
-                    .as_deref()
-                    .map(|p| read_pem(p, "--store-ca", CERTIFICATE))
-                    .transpose()?,
-                identity: match &location.identity {
-                    None => None,
-                    Some((certificate, key)) => Some(Identity {
-                        certificate: read_pem(certificate, "--store-cert", CERTIFICATE)?,
-                        key: read_pem(key, "--store-key", PRIVATE_KEY)?,
-                    }),
-                },
-                server_name: None,
-            };
+            if let Some(ca) = &location.ca {
+                tls.ca = Some(read_pem(ca, "--store-ca", CERTIFICATE)?);
+            }
+            if let Some((certificate, key)) = &location.identity {
+                tls.identity = Some(Identity {
+                    certificate: read_pem(certificate, "--store-cert", CERTIFICATE)?,
+                    key: read_pem(key, "--store-key", PRIVATE_KEY)?,
+                });
+            }
         }
         None if location.ca.is_some() || location.identity.is_some() => {
             return Err(LedgerError::BadOption(format!(

@@ -6,51 +6,30 @@ use ipledger_core::gc::{Collector, Tally};
 
 use super::{counter, head};
 
-/// Name, type, description and value.
-type Series = (&'static str, &'static str, &'static str, fn(&Tally) -> u64);
-
-const SERIES: [Series; 5] = [
-    (
-        "ipam_allocations_in_use",
-        "gauge",
-        "Addresses of blocks that are held",
-        |t| t.in_use,
-    ),
-    (
-        "ipam_allocations_borrowed",
-        "gauge",
-        "Those of them that another node has lent",
-        |t| t.borrowed,
-    ),
-    ("ipam_blocks", "gauge", "Blocks that nodes have", |t| {
-        t.blocks
-    }),
-    (
-        "ipam_allocations_gc_candidates",
-        "gauge",
-        "Addresses that no living workload has; `ipledger gc --dry-run` names them",
-        |t| t.candidates,
-    ),
-    (
-        "ipam_allocations_gc_reclamations",
-        "counter",
-        "Addresses that were released because nobody had them; those of nodes that are gone have no node",
-        |t| t.reclaimed,
-    ),
-];
-
 pub(super) fn series(text: &mut String, collector: &Collector) {
     let tallies = collector.tallies();
-    for (name, kind, help, value) in SERIES {
+    let mut by_node = |name, kind, help, value: fn(&Tally) -> u64| {
         head(text, name, kind, help);
         for ((pool, node), tally) in &tallies {
-            let _ = writeln!(
-                text,
-                "{name}{{ippool=\"{pool}\",node=\"{node}\"}} {}",
-                value(tally)
-            );
+            let value = value(tally);
+            let _ = writeln!(text, "{name}{{ippool=\"{pool}\",node=\"{node}\"}} {value}");
         }
-    }
+    };
+    let name = "ipam_allocations_in_use";
+    let help = "Addresses of blocks that are held";
+    by_node(name, "gauge", help, |t| t.in_use);
+    let name = "ipam_allocations_borrowed";
+    let help = "Those of them that another node has lent";
+    by_node(name, "gauge", help, |t| t.borrowed);
+    let name = "ipam_blocks";
+    let help = "Blocks that nodes have";
+    by_node(name, "gauge", help, |t| t.blocks);
+    let name = "ipam_allocations_gc_candidates";
+    let help = "Addresses that no living workload has; `ipledger gc --dry-run` names them";
+    by_node(name, "gauge", help, |t| t.candidates);
+    let name = "ipam_allocations_gc_reclamations";
+    let help = "Addresses that were released because nobody had them; those of nodes that are gone have no node";
+    by_node(name, "counter", help, |t| t.reclaimed);
     let name = "ipledger_collector_index_faults_total";
     let help = "Times that an index of the collector was not what the ledger says";
     counter(text, name, help, collector.faults());

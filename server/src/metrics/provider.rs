@@ -14,32 +14,22 @@ pub(super) fn series(text: &mut String, inventory: &Inventory, price: Option<f64
             let _ = writeln!(text, "{name}{{class={class:?}}} {}", value(counts));
         }
     };
-    by_class(
-        "ipledger_provider_reserved",
-        "Addresses that the provider holds",
-        &|c| c.reserved as f64,
-    );
-    by_class(
-        "ipledger_provider_idle",
-        "Those of them that nothing uses",
-        &|c| c.idle as f64,
-    );
-    by_class(
-        "ipledger_provider_missing",
-        "Addresses that the provider does not show",
-        &|c| c.missing as f64,
-    );
-    by_class(
-        "ipledger_provider_unreleased",
-        "Deleted addresses whose release fails",
-        &|c| c.unreleased as f64,
-    );
+    let name = "ipledger_provider_reserved";
+    let help = "Addresses that the provider holds";
+    by_class(name, help, &|c| c.reserved as f64);
+    let name = "ipledger_provider_idle";
+    let help = "Those of them that nothing uses";
+    by_class(name, help, &|c| c.idle as f64);
+    let name = "ipledger_provider_missing";
+    let help = "Addresses that the provider does not show";
+    by_class(name, help, &|c| c.missing as f64);
+    let name = "ipledger_provider_unreleased";
+    let help = "Deleted addresses whose release fails";
+    by_class(name, help, &|c| c.unreleased as f64);
     if let Some(price) = price {
-        by_class(
-            "ipledger_provider_idle_cost_per_hour",
-            "Idle addresses times --hourly-price",
-            &|c| c.idle as f64 * price,
-        );
+        let name = "ipledger_provider_idle_cost_per_hour";
+        let help = "Idle addresses times --hourly-price";
+        by_class(name, help, &|c| c.idle as f64 * price);
     }
     let name = "ipledger_provider_unrecorded";
     let help = "Reservations with the tags of this cluster that no address records";
