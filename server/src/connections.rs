@@ -1,7 +1,7 @@
 //! The connections of an HTTP server, as `axum::serve` has them, with TLS, and bounded: neither a stop nor anybody else waits for
 //! clients that have begun a request and do not go on, or do not read what they have asked for.
 
-mod long_head;
+mod bad_head;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -31,7 +31,7 @@ use tokio_rustls::TlsAcceptor;
 use crate::access::fingerprint;
 use crate::api::Peer;
 use crate::serve::ServeError;
-use long_head::Explained;
+use bad_head::Explained;
 
 /// How long the rest of a request may still take to arrive once the server stops: those who wait for
 /// the stop should not wait for clients that say nothing.
@@ -326,6 +326,7 @@ impl Sleep for Wait {}
 mod tests {
     use std::io::ErrorKind;
 
+    use axum::http::StatusCode;
     use ipledger_core::binding::BinderOptions;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -368,6 +369,44 @@ mod tests {
             answers.push(answer);
         }
         answers
+    }
+
+    /// What a connection answers to this, with routes that refuse everything with a 400 of their own.
+    async fn answer_to(request: &str) -> String {
+        let (mut client, socket) = tokio::io::duplex(BUFFER);
+        let peer = Peer {
+            address: (Ipv4Addr::LOCALHOST, 1).into(),
+            certificate: None,
+        };
+        let routes = Router::new().fallback(async || (StatusCode::BAD_REQUEST, "ours"));
+        let (_running, stop) = flag::channel(false);
+        tokio::spawn(answer(socket, peer, routes, stop));
+        client.write_all(request.as_bytes()).await.unwrap();
+        let mut text = String::new();
+        client.read_to_string(&mut text).await.unwrap();
+        text
+    }
+
+    #[tokio::test]
+    async fn a_request_that_is_no_http_is_answered_with_a_status() {
+        for head in ["GET /a b HTTP/1.1", "\0", "GET / HTTP/1.1\r\nno header"] {
+            let text = answer_to(&format!("{head}\r\n\r\n")).await;
+            let (head, body) = text.split_once("\r\n\r\n").unwrap();
+            assert!(head.starts_with("HTTP/1.1 400 "), "{text}");
+            let status: serde_json::Value = serde_json::from_str(body).unwrap();
+            assert_eq!(status["kind"], "Status");
+            assert_eq!(status["code"], 400);
+            assert_eq!(status["reason"], "BadRequest");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_refusal_of_the_routes_is_passed_on_also_without_its_body() {
+        for (method, end) in [("GET", "\r\n\r\nours"), ("HEAD", "\r\n\r\n")] {
+            let request = format!("{method} / HTTP/1.1\r\nConnection: close\r\n\r\n");
+            let text = answer_to(&request).await;
+            assert!(text.contains("text/plain") && text.ends_with(end), "{text}");
+        }
     }
 
     #[test]

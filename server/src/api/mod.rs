@@ -24,7 +24,7 @@
 //!
 //! # Caveats
 //! * A namespace is made with its first object.
-//! * A request that is no HTTP (400) is answered without a body, and nothing of ours sees it.
+//! * A request that is no HTTP (400) is answered by the connection, and nothing here sees it.
 //! * A watch ends when its client reads too slowly for the store's buffer. The socket of a client
 //!   that does not read at all is left to the connection's own limits.
 

@@ -1,5 +1,5 @@
-//! hyper refuses a request head that is too long by itself, without a body and without a hook. This holds its answer back,
-//! and sends one that says what to do.
+//! hyper refuses a request head that is too long or no HTTP by itself, without a body and without a hook. This holds its
+//! answer back, and sends one that says what to do.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -11,39 +11,47 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::time::timeout;
 
 /// A long URI gets this too: it fills the buffer before it reaches hyper's limit for 414.
-const REFUSAL: &str = "HTTP/1.1 431 Request Header Fields Too Large\r\n";
+const TOO_LONG: &str = "HTTP/1.1 431 Request Header Fields Too Large\r\n";
+const MALFORMED: &str = "HTTP/1.1 400 Bad Request\r\n";
 /// How long the rest of the request is read. Closing before that resets the connection, and the answer is lost.
 const LINGER: Duration = Duration::from_secs(1);
 
-/// A connection that passes on everything but that refusal.
+/// A connection that passes on everything but those refusals.
 pub(super) struct Explained<S> {
     socket: S,
-    is_refused: bool,
+    /// The first line of the one that was held back.
+    refusal: Option<&'static str>,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Explained<S> {
     pub(super) fn new(socket: S) -> Self {
         Explained {
             socket,
-            is_refused: false,
+            refusal: None,
         }
     }
 
     /// Sends the answer that was held back, if there is one.
     pub(super) async fn finish(&mut self) -> io::Result<()> {
-        if !self.is_refused {
+        let Some(refusal) = self.refusal else {
             return Ok(());
-        }
-        let message = format!(
+        };
+        let too_long = format!(
             "the URI and headers of the request exceed {} KiB, or there are more than 100 headers; shorten the selectors, the token or the cookies",
             super::BUFFER / 1024
         );
+        let malformed = "the first line or a header of the request is not HTTP/1.1; percent-encode spaces and control \
+                         characters in the URI, and check the headers";
+        let (code, reason, message) = match refusal {
+            TOO_LONG => (431, "RequestEntityTooLarge", too_long.as_str()),
+            _ => (400, "BadRequest", malformed),
+        };
         let body =
             json!({"apiVersion": "v1", "kind": "Status", "metadata": {}, "status": "Failure",
-            "code": 431, "reason": "RequestEntityTooLarge", "message": message})
+            "code": code, "reason": reason, "message": message})
             .to_string();
         let answer = format!(
-            "{REFUSAL}Content-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
+            "{refusal}Content-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
             body.len()
         );
         self.socket.write_all(answer.as_bytes()).await?;
@@ -55,6 +63,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Explained<S> {
         .await?
         .map(drop)
     }
+}
+
+/// The first line of an answer, if it is one of those refusals. Those of the API have a content type.
+fn refusal(head: &[u8]) -> Option<&'static str> {
+    let mut lines = [TOO_LONG, MALFORMED].into_iter();
+    let line = lines.find(|line| head.starts_with(line.as_bytes()))?;
+    (!String::from_utf8_lossy(head).contains("\r\ncontent-type:")).then_some(line)
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for Explained<S> {
@@ -81,13 +96,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Explained<S> {
         cx: &mut Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        match parts {
-            [head] if head.starts_with(REFUSAL.as_bytes()) => {
-                self.is_refused = true;
-                Poll::Ready(Ok(head.len()))
-            }
-            _ => Pin::new(&mut self.socket).poll_write_vectored(cx, parts),
+        if let [head] = parts
+            && let Some(refusal) = refusal(head)
+        {
+            self.refusal = Some(refusal);
+            return Poll::Ready(Ok(head.len()));
         }
+        Pin::new(&mut self.socket).poll_write_vectored(cx, parts)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -99,9 +114,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Explained<S> {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match self.is_refused {
-            true => Poll::Ready(Ok(())),
-            false => Pin::new(&mut self.socket).poll_shutdown(cx),
+        match self.refusal {
+            Some(_) => Poll::Ready(Ok(())),
+            None => Pin::new(&mut self.socket).poll_shutdown(cx),
         }
     }
 }
