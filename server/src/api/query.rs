@@ -87,7 +87,7 @@ impl Query {
     }
 
     pub(super) fn number(&self, name: &str) -> Result<Option<u32>, ApiError> {
-        self.parsed(name, "a whole number")
+        self.parsed(name, "a whole number from 0 to 4294967295")
     }
 
     /// `resourceVersion`; `None` also for 0, which means "any".

@@ -187,6 +187,19 @@ async fn parameters_that_cannot_be_read_are_refused_by_name() {
 }
 
 #[tokio::test]
+async fn a_limit_that_is_too_large_is_told_the_largest_one() {
+    let server = Server::new();
+    let (largest, huge) = (u32::MAX, u64::MAX);
+    let answer = server.get(&format!("{CLAIMS}?limit={huge}")).await;
+    assert_eq!(
+        answer.refused(400, "BadRequest"),
+        format!("the parameter limit must be a whole number from 0 to {largest}, not \"{huge}\"")
+    );
+    let answer = server.get(&format!("{CLAIMS}?limit={largest}")).await;
+    assert_eq!(answer.code, 200);
+}
+
+#[tokio::test]
 async fn a_revision_of_the_future_is_not_answered_with_the_present() {
     let server = filled().await;
     for path in [
