@@ -1,6 +1,5 @@
 //! `ipledger apply`: make objects as manifests say. The server merges them (server-side apply).
 
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -9,8 +8,9 @@ use ipledger_core::api::{Kind, Object, names};
 use ipledger_drivers::range;
 use tokio::time::{Instant, sleep};
 
-use super::client::{Client, ClientError, Status};
-use super::exit::{CliError, Exit, client_exit};
+use super::args::ApplyArgs;
+use super::client::{Client, ClientError};
+use super::exit::{CliError, Exit, Failures, about, client_exit};
 use super::manifest::{self, Check, Document};
 use super::output::{Terminal, key_name};
 use super::printed::{to_apply, without_server_fields};
@@ -23,24 +23,6 @@ pub(super) const FAREWELL: Duration = Duration::from_secs(5);
 const AT_ONCE: usize = 16;
 pub(super) const POLL: Duration = Duration::from_millis(50);
 
-/// What was done to an object.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
-    Created,
-    Configured,
-    Unchanged,
-}
-
-impl Outcome {
-    fn as_str(self) -> &'static str {
-        match self {
-            Outcome::Created => "created",
-            Outcome::Configured => "configured",
-            Outcome::Unchanged => "unchanged",
-        }
-    }
-}
-
 /// Applies the manifests of these files. Documents with errors are reported and not sent, the
 /// others are applied.
 ///
@@ -49,18 +31,15 @@ impl Outcome {
 /// of the first object that failed.
 pub(super) async fn run(
     client: &Client,
-    files: &[PathBuf],
+    args: &ApplyArgs,
     namespace: &str,
-    dry_run: bool,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let (documents, exit) = manifest::usable(files, namespace, Check::Creation, terminal);
+    let (documents, checked) =
+        manifest::usable(&args.filename, namespace, Check::Creation, terminal);
     manifest::note_ignored(&documents, terminal);
-    let applied = apply_all(client, &documents, dry_run, terminal).await;
-    match (exit, applied) {
-        (Exit::Ok, result) => result,
-        (exit, _) => Err(CliError::Reported(exit)),
-    }
+    let applied = apply_all(client, &documents, args.dry_run, terminal).await;
+    checked.and(applied)
 }
 
 /// Applies documents in order, claims and Services last, and warns of classes that their drivers will refuse. When the server
@@ -75,26 +54,23 @@ pub(crate) async fn apply_all(
     dry_run: bool,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let mut first = Exit::Ok;
-    let hopeless = AtomicBool::new(false);
+    let mut failures = Failures::default();
+    let hopeless = &AtomicBool::new(false);
     // A claim that came first could get an address that a later document records as taken.
     let mut documents: Vec<&Document> = documents.iter().collect();
     documents.sort_by_key(|d| matches!(d.object.kind, Kind::IPAddressClaim | Kind::Service));
     // Objects of one kind do not lean on each other; those of another may.
     for run in documents.chunk_by(|a, b| a.object.kind == b.object.kind) {
         let mut results = stream::iter(run.iter().copied())
-            .map(|document| {
-                let hopeless = &hopeless;
-                async move {
-                    if hopeless.load(Ordering::Relaxed) {
-                        return (document, None);
-                    }
-                    let result = apply_one(client, &document.object, dry_run).await;
-                    if result.as_ref().is_err_and(stops_all) {
-                        hopeless.store(true, Ordering::Relaxed);
-                    }
-                    (document, Some(result))
+            .map(|document| async move {
+                if hopeless.load(Ordering::Relaxed) {
+                    return (document, None);
                 }
+                let result = apply_one(client, &document.object, dry_run).await;
+                if result.as_ref().is_err_and(stops_all) {
+                    hopeless.store(true, Ordering::Relaxed);
+                }
+                (document, Some(result))
             })
             .buffered(AT_ONCE);
         while let Some((document, result)) = results.next().await {
@@ -103,25 +79,18 @@ pub(crate) async fn apply_all(
                 None => terminal.report(&key, "not tried"),
                 Some(Ok((outcome, now))) => {
                     let suffix = if dry_run { " (dry run)" } else { "" };
-                    terminal.report(&key, &format!("{}{suffix}", outcome.as_str()));
+                    terminal.report(&key, &format!("{outcome}{suffix}"));
                     warn_of(&now, terminal);
                 }
                 Some(Err(error)) => {
                     for error in located(document, error) {
-                        terminal.error(&error);
-                        if first == Exit::Ok {
-                            first = error.exit();
-                        }
+                        failures.add(error, terminal);
                     }
                 }
             }
         }
     }
-    if first == Exit::Ok {
-        terminal.reported()
-    } else {
-        Err(CliError::Reported(first))
-    }
+    failures.end(terminal)
 }
 
 /// Whether what stopped one object will stop the others, too.
@@ -138,32 +107,25 @@ pub(super) fn located(document: &Document, error: ClientError) -> Vec<CliError> 
                 .map(|cause| CliError::Manifest(document.error(cause)))
                 .collect()
         }
-        _ => vec![CliError::Object {
-            object: key_name(&document.object.key()),
-            error,
-        }],
+        _ => vec![about(&document.object.key(), error)],
     }
 }
 
 /// What is being deleted cannot be changed into what the manifest wants, and would be gone soon
 /// if it were left alone.
 fn still_there(live: &Object) -> ClientError {
-    ClientError::Status(Status {
-        code: 409,
-        reason: "Conflict".to_owned(),
-        message: format!(
-            "is being deleted and waits for {}; apply again when it is gone",
-            live.metadata.finalizers.join(", ")
-        ),
-        causes: Vec::new(),
-    })
+    let finalizers = live.metadata.finalizers.join(", ");
+    let message =
+        format!("is being deleted and waits for {finalizers}; apply again when it is gone");
+    ClientError::refusal(409, "Conflict", message)
 }
 
+/// What was done to the object, and how it is now.
 async fn apply_one(
     client: &Client,
     manifest: &Object,
     dry_run: bool,
-) -> Result<(Outcome, Object), ClientError> {
+) -> Result<(&'static str, Object), ClientError> {
     let key = manifest.key();
     let mut races = 0;
     let end = Instant::now() + if dry_run { Duration::ZERO } else { FAREWELL };
@@ -177,24 +139,21 @@ async fn apply_one(
             continue;
         }
         let Some(mut wanted) = to_apply(manifest, live.as_ref()) else {
-            return Ok((Outcome::Unchanged, manifest.clone()));
+            return Ok(("unchanged", manifest.clone()));
         };
         if races == RACES {
             // Others write to it all the time, and the server can retry faster.
             wanted.metadata.resource_version = None;
         }
         let outcome = |now: &Object| match live.as_ref().map(without_server_fields) {
-            None => Outcome::Created,
-            Some(before) if before == without_server_fields(now) => Outcome::Unchanged,
-            Some(_) => Outcome::Configured,
+            None => "created",
+            Some(before) if before == without_server_fields(now) => "unchanged",
+            Some(_) => "configured",
         };
-        let result = client.apply(&wanted, dry_run).await;
-        let result = result.map(|now| (outcome(&now), now));
-        match result {
-            Err(e) if e.code() == 409 && races < RACES => races += 1,
-            // It went between the read and the write: it is to be created.
-            Err(e) if e.code() == 404 && races < RACES => races += 1,
-            other => return other,
+        match client.apply(&wanted, dry_run).await {
+            // It has changed between the read and the write, or has gone and is to be created.
+            Err(e) if matches!(e.code(), 404 | 409) && races < RACES => races += 1,
+            written => return written.map(|now| (outcome(&now), now)),
         }
     }
 }

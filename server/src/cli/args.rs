@@ -15,14 +15,12 @@ mod user;
 
 use std::path::PathBuf;
 
-use clap::{Arg, Parser, Subcommand};
-#[cfg(feature = "kube")]
-use ipledger_drivers::association::Pin;
+use clap::{Arg, Args, Parser, Subcommand};
 
 use super::output::{Format, ReportFormat};
 pub(super) use bench::{Bench, BindSize, BlocksSize, GcSize, StoreSize};
 #[cfg(feature = "kube")]
-pub(super) use cluster::{AgentArgs, AssociationArgs, ClusterArgs, ControllerArgs};
+pub(super) use cluster::{AgentArgs, AssociationArgs, ClusterArgs, ControllerArgs, ServicesArgs};
 pub(super) use daily::{ClaimArgs, ReleaseArgs, ReserveArgs};
 pub(super) use exchange::{DnsArgs, ExportAs, InventoryArgs, InventoryFrom, dns_name};
 pub(super) use hammer::HammerArgs;
@@ -147,29 +145,7 @@ pub(super) enum Command {
     },
     /// Make a ledger from an export, or add the records of another tool; addresses stay with their holders
     #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-    Import {
-        #[command(subcommand)]
-        from: Option<ImportFrom>,
-        /// The export
-        #[arg(required = true)]
-        file: Option<PathBuf>,
-        /// The new ledger file
-        #[arg(
-            long,
-            value_name = "FILE",
-            conflicts_with = "store",
-            required_unless_present = "store"
-        )]
-        db: Option<PathBuf>,
-        #[command(flatten)]
-        store: StoreArgs,
-        /// Only check the file
-        #[arg(long)]
-        dry_run: bool,
-        /// Import also what the core will change, because the export is not complete
-        #[arg(long)]
-        accept_changes: bool,
-    },
+    Import(ImportArgs),
     /// Run the binding core against a Kubernetes API
     #[cfg(feature = "kube")]
     Controller {
@@ -229,6 +205,31 @@ pub(super) enum Command {
     Version,
 }
 
+#[derive(Debug, Args)]
+pub(super) struct ImportArgs {
+    #[command(subcommand)]
+    pub(super) from: Option<ImportFrom>,
+    /// The export
+    #[arg(required = true)]
+    pub(super) file: Option<PathBuf>,
+    /// The new ledger file
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with = "store",
+        required_unless_present = "store"
+    )]
+    pub(super) db: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) store: StoreArgs,
+    /// Only check the file
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// Import also what the core will change, because the export is not complete
+    #[arg(long)]
+    pub(super) accept_changes: bool,
+}
+
 #[derive(Debug, Subcommand)]
 pub(super) enum ImportFrom {
     /// Adopt the elastic IPs that an AWS account has already; they are never released there
@@ -238,19 +239,7 @@ pub(super) enum ImportFrom {
     Inventory(InventoryFrom),
     /// Give claims to the Services of a cluster that have addresses already; none gets another one
     #[cfg(feature = "kube")]
-    Services {
-        /// The class of the addresses [default: the default class]
-        #[arg(long, value_name = "NAME")]
-        class: Option<String>,
-        /// The load balancer of the cluster, if the class names none in its parameter `pin`
-        #[arg(long, value_name = "NAME", default_value = "metallb", value_parser = Pin::named)]
-        pin: Pin,
-        /// Only say what would be done
-        #[arg(long)]
-        dry_run: bool,
-        #[command(flatten)]
-        cluster: ClusterArgs,
-    },
+    Services(ServicesArgs),
 }
 
 #[cfg(feature = "kube")]

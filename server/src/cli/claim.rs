@@ -51,10 +51,7 @@ impl Request {
                 )));
             }
         };
-        let own = args.address.map(|ip| match ip.family() {
-            Family::V4 => ClaimFamily::IPv4,
-            Family::V6 => ClaimFamily::IPv6,
-        });
+        let own = args.address.map(|ip| family_of([ip]));
         if let (Some(ip), Some(own), Some(family)) = (args.address, own, args.family)
             && own != family
         {
@@ -122,6 +119,16 @@ pub(super) async fn run(
     Ok(())
 }
 
+/// The family of a claim that is to have these addresses.
+pub(super) fn family_of(ips: impl IntoIterator<Item = Ip>) -> ClaimFamily {
+    let families = Vec::from_iter(ips.into_iter().map(Ip::family));
+    match Family::ALL.map(|family| families.contains(&family)) {
+        [true, true] => ClaimFamily::Dual,
+        [false, true] => ClaimFamily::IPv6,
+        [_, false] => ClaimFamily::IPv4,
+    }
+}
+
 /// What somebody who waits for a claim can do, if one command says it.
 pub(super) fn next_step(claim: &IPAddressClaim) -> Option<String> {
     let bound = find_condition(claim.conditions(), names::condition::BOUND)?;
@@ -161,22 +168,16 @@ async fn choose_class(client: &Client, request: &Request) -> Result<(String, Str
         Err(e) if e.code() == 403 => None,
         found => found?,
     };
-    let class = match address {
+    let class: Option<IPAddressClass> = match address {
         // Its class may be deleted; the claim can have the address without.
-        Some(address) => {
-            client
-                .find_as(&Key::class(&address.spec.class_name))
-                .await?
-        }
+        Some(address) => client.find_as(&Key::class(address.spec.class_name)).await?,
         None => Some(ranges::class_with(client, ip).await?),
     };
-    Ok(
-        class.map_or_else(Default::default, |class: IPAddressClass| {
-            let name = class.metadata.name;
-            let told = format!(" in class {name}");
-            (name, told)
-        }),
-    )
+    let Some(name) = class.map(|class| class.metadata.name) else {
+        return Ok(Default::default());
+    };
+    let told = format!(" in class {name}");
+    Ok((name, told))
 }
 
 /// Creates the claim, or finds the one that asks for the same. Says which, and the class if it was chosen here.

@@ -8,6 +8,7 @@ mod warnings;
 mod watch;
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::time::Duration;
 
 use ipledger_core::api::{IPAddress, Key, Kind, Object, Resource, ResourceSpec};
@@ -27,7 +28,6 @@ use crate::api::OWN_MANAGER;
 use crate::connections::HTTPS_WANTED;
 use crate::events::OF_LEDGER;
 use crate::http::{self, innermost};
-use error::WireStatus;
 use servers::Servers;
 use warnings::Warnings;
 
@@ -67,15 +67,6 @@ pub(crate) struct Listing<T = Object> {
     pub(crate) items: Vec<T>,
     /// Where a watch goes on.
     pub(crate) version: String,
-}
-
-/// What a delete did.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Deleted {
-    /// The object is gone.
-    Gone,
-    /// The object waits for its finalizers.
-    Marked(Box<Object>),
 }
 
 impl Client {
@@ -193,8 +184,8 @@ impl Client {
         &self,
         resource: &Resource<S>,
     ) -> Result<Resource<S>, ClientError> {
-        let object = self.untyped(resource)?;
-        self.typed(&self.create(&object, false).await?)
+        let object = resource.to_object().map_err(|e| self.protocol(e))?;
+        self.typed(&self.create(&object).await?)
     }
 
     /// Replaces an object that is still as it was read (all but its status).
@@ -202,37 +193,20 @@ impl Client {
         &self,
         resource: &Resource<S>,
     ) -> Result<Resource<S>, ClientError> {
-        let object = self.untyped(resource)?;
-        self.typed(&self.replace(&object, false).await?)
+        let object = resource.to_object().map_err(|e| self.protocol(e))?;
+        self.typed(&self.replace(&object).await?)
     }
 
-    fn untyped<S: ResourceSpec>(&self, resource: &Resource<S>) -> Result<Object, ClientError> {
-        resource
-            .to_object()
-            .map_err(|e| self.protocol(e.to_string()))
-    }
-
-    /// Creates an object, or only has the server check that it could be created. A field that the
-    /// server does not know is an error.
-    pub(crate) async fn create(
-        &self,
-        object: &Object,
-        dry_run: bool,
-    ) -> Result<Object, ClientError> {
+    /// Creates an object. A field that the server does not know is an error.
+    pub(crate) async fn create(&self, object: &Object) -> Result<Object, ClientError> {
         let url = self.kind_url(object.kind, Some(&object.metadata.namespace));
-        self.write(self.request(Method::POST, url), object, dry_run)
-            .await
+        self.write(self.request(Method::POST, url), object).await
     }
 
-    /// Replaces an object that is still at its resourceVersion (all but its status), or only has
-    /// the server check that it could be replaced.
-    pub(crate) async fn replace(
-        &self,
-        object: &Object,
-        dry_run: bool,
-    ) -> Result<Object, ClientError> {
+    /// Replaces an object that is still at its resourceVersion (all but its status).
+    pub(crate) async fn replace(&self, object: &Object) -> Result<Object, ClientError> {
         let request = self.request(Method::PUT, self.object_url(&object.key()));
-        self.write(request, object, dry_run).await
+        self.write(request, object).await
     }
 
     /// Server-side apply: sets the fields of `object`, whoever has set them before, and removes those that the last
@@ -245,57 +219,55 @@ impl Client {
         let request = self
             .request(Method::PATCH, self.object_url(&object.key()))
             .header(CONTENT_TYPE, "application/apply-patch+yaml")
-            .query(&[("fieldManager", OWN_MANAGER), ("force", "true")]);
-        self.write(request, object, dry_run).await
+            .query(&[("fieldManager", OWN_MANAGER), ("force", "true")])
+            .query(dry_run.then_some(("dryRun", "All")).as_slice());
+        self.write(request, object).await
     }
 
-    async fn write(
-        &self,
-        request: RequestBuilder,
-        object: &Object,
-        dry_run: bool,
-    ) -> Result<Object, ClientError> {
-        let mut request = request.query(&[("fieldValidation", "Strict")]);
-        if dry_run {
-            request = request.query(&[("dryRun", "All")]);
-        }
+    async fn write(&self, request: RequestBuilder, object: &Object) -> Result<Object, ClientError> {
+        let request = request.query(&[("fieldValidation", "Strict")]);
         self.read(self.answer(request.json(object)).await?)
     }
 
-    /// Deletes an object, unless it is another one than the preconditions say.
+    /// Deletes an object, unless it is another one than the preconditions say. Returns it if it still waits for its
+    /// finalizers.
     pub(crate) async fn delete(
         &self,
         key: &Key,
         only: &Preconditions,
-    ) -> Result<Deleted, ClientError> {
+    ) -> Result<Option<Object>, ClientError> {
         let mut request = self.request(Method::DELETE, self.object_url(key));
         if *only != Preconditions::default() {
             request = request.json(&json!({"apiVersion": "v1", "kind": "DeleteOptions",
                 "preconditions": {"uid": only.uid, "resourceVersion": only.revision}}));
         }
         let value = self.answer(request).await?;
-        if value.get("kind").and_then(Value::as_str) == Some("Status") {
-            return Ok(Deleted::Gone);
+        if value["kind"] == "Status" {
+            return Ok(None);
         }
         let object = self.read(value)?;
-        if object.metadata.is_deleting() && !object.metadata.finalizers.is_empty() {
-            return Ok(Deleted::Marked(Box::new(object)));
-        }
-        Ok(Deleted::Gone)
+        let waits = object.metadata.is_deleting() && !object.metadata.finalizers.is_empty();
+        Ok(waits.then_some(object))
     }
 
-    /// Asks `/ipam/v1/` for something; without a body, it is only read.
+    /// Has `/ipam/v1/` do something.
     pub(crate) async fn ipam<T: DeserializeOwned>(
         &self,
         what: &str,
-        body: Option<&impl Serialize>,
+        body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        let method = if body.is_some() {
-            Method::POST
-        } else {
-            Method::GET
-        };
-        self.ask(method, &["ipam", "v1", what], body).await
+        let request = self.to(Method::POST, &["ipam", "v1", what]);
+        self.ask(request.json(body)).await
+    }
+
+    /// Reads a report of `/ipam/v1/`.
+    pub(crate) async fn report<T: DeserializeOwned>(
+        &self,
+        what: &str,
+        query: &[(&str, String)],
+    ) -> Result<T, ClientError> {
+        let request = self.to(Method::GET, &["ipam", "v1", what]);
+        self.ask(request.query(query)).await
     }
 
     /// What became of an object lately, if the server tells the caller: when, of which type, and why.
@@ -309,38 +281,17 @@ impl Client {
         list["items"].as_array().cloned().unwrap_or_default()
     }
 
-    /// Reads something that is no object.
-    pub(crate) async fn look<T: DeserializeOwned>(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> Result<T, ClientError> {
-        let mut url = self.base.clone();
-        url.query_pairs_mut().extend_pairs(query);
-        let client = Client {
-            base: url,
-            ..self.clone()
-        };
-        client.ask(Method::GET, path, None::<&Value>).await
+    /// A request for something that is no object.
+    pub(crate) fn to(&self, method: Method, path: &[&str]) -> RequestBuilder {
+        self.request(method, below(self.base.clone(), path))
     }
 
-    /// Asks for something that is no object.
+    /// Sends such a request, and reads the answer.
     pub(crate) async fn ask<T: DeserializeOwned>(
         &self,
-        method: Method,
-        path: &[&str],
-        body: Option<&impl Serialize>,
+        request: RequestBuilder,
     ) -> Result<T, ClientError> {
-        let mut url = self.base.clone();
-        if let Ok(mut segments) = url.path_segments_mut() {
-            segments.pop_if_empty().extend(path);
-        }
-        let mut request = self.request(method, url);
-        if let Some(body) = body {
-            request = request.json(body);
-        }
-        serde_json::from_value(self.answer(request).await?)
-            .map_err(|e| self.protocol(e.to_string()))
+        serde_json::from_value(self.answer(request).await?).map_err(|e| self.protocol(e))
     }
 
     /// Lists objects, page by page, all at one revision.
@@ -354,39 +305,23 @@ impl Client {
         kind: Kind,
         scope: &Scope,
     ) -> Result<Listing<T>, ClientError> {
-        let mut items = Vec::new();
-        let mut token: Option<String> = None;
+        let url = self.kind_url(kind, scope.namespace.as_deref());
+        let (mut items, mut next) = (Vec::new(), None);
         loop {
-            let mut request = self
-                .request(Method::GET, self.kind_url(kind, scope.namespace.as_deref()))
+            let request = self
+                .request(Method::GET, url.clone())
                 .query(&[("limit", PAGE)])
-                .query(&scope.query());
-            if let Some(token) = &token {
-                request = request.query(&[("continue", token)]);
-            }
+                .query(&scope.query())
+                .query(next.as_slice());
             let page = self.answer(T::ask(request)).await?;
-            let text = |field: &str| {
-                let value = page.get("metadata").and_then(|m| m.get(field));
-                value
-                    .and_then(Value::as_str)
-                    .filter(|t| !t.is_empty())
-                    .map(str::to_owned)
-            };
-            let (next, version) = (
-                text("continue"),
-                text("resourceVersion").unwrap_or_default(),
-            );
+            let text = |field| page["metadata"][field].as_str().unwrap_or_default();
+            let [token, version] = ["continue", "resourceVersion"].map(|f| text(f).to_owned());
             items.extend(T::many(kind, page).map_err(|e| self.protocol(e))?);
-            match next {
-                Some(next) => token = Some(next),
-                None => {
-                    // A server may not know field selectors; a name is cheap to look for here.
-                    if let Some(name) = &scope.name {
-                        items.retain(|item| item.object().metadata.name == *name);
-                    }
-                    return Ok(Listing { items, version });
-                }
+            if token.is_empty() {
+                items.retain(|item| scope.has_name_of(item.object()));
+                return Ok(Listing { items, version });
             }
+            next = Some(("continue", token));
         }
     }
 
@@ -396,32 +331,24 @@ impl Client {
 
     /// The URL of a kind, in one namespace if there is one.
     fn kind_url(&self, kind: Kind, namespace: Option<&str>) -> Url {
-        let mut url = self.base.clone();
-        if let Ok(mut path) = url.path_segments_mut() {
-            let base = kind.api_path();
-            path.pop_if_empty()
-                .extend(base.split('/').filter(|segment| !segment.is_empty()));
-            if let Some(namespace) = namespace.filter(|n| kind.namespaced() && !n.is_empty()) {
-                path.extend(["namespaces", namespace]);
-            }
-            path.push(kind.plural());
+        let base = kind.api_path();
+        let mut path = Vec::from_iter(base.split('/').filter(|segment| !segment.is_empty()));
+        if let Some(namespace) = namespace.filter(|n| kind.namespaced() && !n.is_empty()) {
+            path.extend(["namespaces", namespace]);
         }
-        url
+        path.push(kind.plural());
+        below(self.base.clone(), &path)
     }
 
     fn object_url(&self, key: &Key) -> Url {
-        let mut url = self.kind_url(key.kind, Some(&key.namespace));
-        if let Ok(mut path) = url.path_segments_mut() {
-            path.push(&key.name);
-        }
-        url
+        below(self.kind_url(key.kind, Some(&key.namespace)), &[&key.name])
     }
 
     /// Sends a request and reads the answer.
     async fn answer(&self, request: RequestBuilder) -> Result<Value, ClientError> {
         let (response, write) = self.send(request).await?;
         let body = response.bytes().await.map_err(|e| self.failed(&e, write))?;
-        serde_json::from_slice(&body).map_err(|e| self.protocol(e.to_string()))
+        serde_json::from_slice(&body).map_err(|e| self.protocol(e))
     }
 
     /// Sends a request; an answer that is not a success is an error. Tells, too, whether the
@@ -441,26 +368,19 @@ impl Client {
             return Ok((response, write));
         }
         let text = response.text().await.map_err(failed)?;
-        let Ok(wire) = serde_json::from_str::<WireStatus>(&text) else {
+        let Ok(status) = serde_json::from_str(&text) else {
             if text.starts_with(HTTPS_WANTED) {
                 return Err(self.stranger("wants to know who asks"));
             }
             let start: String = text.trim().chars().take(200).collect();
             // Kubernetes throttles in plain text.
             if code == 429 {
-                return Err(ClientError::Status(Status {
-                    code,
-                    reason: "TooManyRequests".to_owned(),
-                    message: format!("the server is busy; try again later (HTTP 429 {start})"),
-                    causes: Vec::new(),
-                }));
+                let message = format!("the server is busy; try again later (HTTP 429 {start})");
+                return Err(ClientError::refusal(code, "TooManyRequests", message));
             }
             return Err(self.protocol(format!("HTTP {code} {start}")));
         };
-        Err(ClientError::Status(Status {
-            code,
-            ..Status::from(wire)
-        }))
+        Err(ClientError::Status(Status { code, ..status }))
     }
 
     /// The typed form of an object.
@@ -468,11 +388,11 @@ impl Client {
         &self,
         object: &Object,
     ) -> Result<Resource<S>, ClientError> {
-        Resource::from_object(object).map_err(|e| self.protocol(e.to_string()))
+        Resource::from_object(object).map_err(|e| self.protocol(e))
     }
 
     fn read(&self, value: Value) -> Result<Object, ClientError> {
-        Object::from_value(value).map_err(|e| self.protocol(e.to_string()))
+        Object::from_value(value).map_err(|e| self.protocol(e))
     }
 
     /// The server is there, and the two do not know each other.
@@ -486,10 +406,10 @@ impl Client {
         }
     }
 
-    fn protocol(&self, reason: impl Into<String>) -> ClientError {
+    fn protocol(&self, reason: impl Display) -> ClientError {
         ClientError::Protocol {
             server: self.server(),
-            reason: reason.into(),
+            reason: reason.to_string(),
         }
     }
 
@@ -511,6 +431,14 @@ impl Client {
     }
 }
 
+/// The URL with further segments.
+fn below(mut url: Url, path: &[&str]) -> Url {
+    if let Ok(mut segments) = url.path_segments_mut() {
+        segments.pop_if_empty().extend(path);
+    }
+    url
+}
+
 impl Scope {
     /// One object.
     pub(crate) fn of(key: &Key) -> Scope {
@@ -519,6 +447,12 @@ impl Scope {
             name: Some(key.name.clone()),
             ..Scope::default()
         }
+    }
+
+    /// A server may not know field selectors; a name is cheap to look for here.
+    fn has_name_of(&self, object: &Object) -> bool {
+        let name = self.name.as_ref();
+        name.is_none_or(|name| *name == object.metadata.name)
     }
 
     fn query(&self) -> Vec<(&'static str, String)> {

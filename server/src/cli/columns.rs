@@ -1,8 +1,6 @@
 //! How the tables of a server are laid out for a terminal: namespaces, colours, order.
 
-use std::cmp::Ordering;
-
-use ipledger_core::api::{Kind, Object};
+use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::net::Ip;
 
 use super::client::Line;
@@ -58,23 +56,11 @@ fn tone(column: &str, text: &str) -> Tone {
 }
 
 /// The order of rows: addresses by number, everything else by namespace and name.
-pub(crate) fn order(a: &Object, b: &Object) -> Ordering {
-    let names = || a.key().cmp(&b.key());
-    if a.kind != Kind::IPAddress {
-        return names();
-    }
-    let ip = |object: &Object| {
-        let address = object.fields.get("spec").and_then(|s| s.get("address"));
-        address
-            .and_then(|a| a.as_str())
-            .and_then(|a| Ip::parse(a).ok())
-    };
-    match (ip(a), ip(b)) {
-        (Some(x), Some(y)) => x.cmp(&y).then_with(names),
-        (Some(_), None) => Ordering::Less,
-        (None, Some(_)) => Ordering::Greater,
-        (None, None) => names(),
-    }
+pub(crate) fn order(object: &Object) -> (bool, Option<Ip>, Key) {
+    let spec = object.fields.get("spec");
+    let spec = spec.filter(|_| object.kind == Kind::IPAddress);
+    let ip = spec.and_then(|spec| Ip::parse(spec["address"].as_str()?).ok());
+    (ip.is_none(), ip, object.key())
 }
 
 #[cfg(test)]

@@ -6,41 +6,50 @@ use ipledger_core::api::{AddressPhase, IPAddress, Key, Kind, Object};
 use ipledger_core::store::Preconditions;
 use tokio::time::{Instant, sleep};
 
-use super::client::{Client, ClientError, Deleted};
+use super::args::DeleteArgs;
+use super::client::{Client, ClientError};
 use super::exit::{CliError, Failures, about};
 use super::holder::word;
+use super::manifest::{self, Check};
 use super::output::{Terminal, key_name, plain_name};
+use super::target;
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// Deletes objects in order, and waits until they are gone if `wait` gives a limit.
+/// Deletes the objects that are named, or those of manifests.
 ///
 /// # Errors
-/// Everything was reported; the exit code is that of the first object that failed. If none failed,
-/// that a report could not be written.
+/// A name cannot be one. Else everything was reported; the exit code is that of a manifest error if there was one, else
+/// that of the first object that failed.
 pub(super) async fn run(
     client: &Client,
-    keys: &[Key],
-    wait: Option<Duration>,
+    args: DeleteArgs,
+    namespace: &str,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
+    let (documents, checked) =
+        manifest::usable(&args.filename, namespace, Check::Identity, terminal);
+    let keys = match &args.kind {
+        Some(kind) => target::some("delete", kind, &args.names, namespace)?,
+        // What is written last leans on what is written first.
+        None => documents.iter().rev().map(|d| d.object.key()).collect(),
+    };
     let mut failures = Failures::default();
     let mut marked = Vec::new();
-    for key in keys {
+    for key in &keys {
         match client.delete(key, &Preconditions::default()).await {
-            Ok(Deleted::Gone) => {
+            Ok(None) => {
                 terminal.report(key, "deleted");
                 if let Some(text) = left_behind(client, key).await {
                     terminal.warn(&text);
                 }
             }
-            Ok(Deleted::Marked(object)) if wait.is_some() => marked.push((key, object)),
-            Ok(Deleted::Marked(object)) => terminal.report(key, &waiting_for(&object)),
+            Ok(Some(object)) if args.wait => marked.push((key, object)),
+            Ok(Some(object)) => terminal.report(key, &waiting_for(&object)),
             Err(error) => failures.add(about(key, error), terminal),
         }
     }
-    let limit = wait.unwrap_or_default();
-    let end = Instant::now() + limit;
+    let end = Instant::now() + Duration::from_secs(args.timeout);
     for (key, object) in marked {
         match gone(client, key, &object.metadata.uid, end).await {
             Ok(None) => terminal.report(key, "deleted"),
@@ -48,7 +57,7 @@ pub(super) async fn run(
                 let message = format!(
                     "{} is still there after {}s: {}",
                     key_name(key),
-                    limit.as_secs(),
+                    args.timeout,
                     waiting_for(&left)
                 );
                 failures.add(CliError::TimeOut(message), terminal);
@@ -56,7 +65,7 @@ pub(super) async fn run(
             Err(error) => failures.add(about(key, error), terminal),
         }
     }
-    failures.end(terminal)
+    checked.and(failures.end(terminal))
 }
 
 /// How many addresses of a deleted class claims still hold; `None` if there are none, or it was no class.
@@ -66,19 +75,12 @@ async fn left_behind(client: &Client, key: &Key) -> Option<String> {
     }
     // The class is deleted, whether or not that can be counted.
     let addresses = client.addresses_of_class(&key.name).await.ok()?;
-    let held = addresses
-        .iter()
-        .filter(|address| address.phase() == Some(AddressPhase::Bound));
-    match held.count() {
+    let is_held = |address: &&IPAddress| address.phase() == Some(AddressPhase::Bound);
+    let class = plain_name(key);
+    match addresses.iter().filter(is_held).count() {
         0 => None,
-        1 => Some(format!(
-            "1 address of {} stays with its claim",
-            plain_name(key)
-        )),
-        n => Some(format!(
-            "{n} addresses of {} stay with their claims",
-            plain_name(key)
-        )),
+        1 => Some(format!("1 address of {class} stays with its claim")),
+        n => Some(format!("{n} addresses of {class} stay with their claims")),
     }
 }
 
@@ -116,13 +118,9 @@ pub(super) async fn gone(
     end: Instant,
 ) -> Result<Option<Object>, ClientError> {
     loop {
-        match client.find(key).await? {
-            Some(object) if object.metadata.uid == uid => {
-                if Instant::now() >= end {
-                    return Ok(Some(object));
-                }
-            }
-            _ => return Ok(None),
+        let left = client.find(key).await?.filter(|o| o.metadata.uid == uid);
+        if left.is_none() || Instant::now() >= end {
+            return Ok(left);
         }
         sleep(POLL).await;
     }

@@ -4,8 +4,8 @@ use std::iter::once;
 use std::time::SystemTime;
 
 use ipledger_core::api::{
-    AddressPhase, ClaimPhase, Condition, ConditionTime, FamilyCapacity, IPAddress, IPAddressClaim,
-    IPAddressClass, Key, Kind, ObjectMeta, Timestamp,
+    AddressPhase, ClaimPhase, Condition, ConditionTime, Extra, FamilyCapacity, IPAddress,
+    IPAddressClaim, IPAddressClass, Key, Kind, ObjectMeta, Timestamp,
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -16,7 +16,7 @@ use super::exit::{CliError, Failures, about};
 use super::holder::{Holder, advice, is_parked};
 use super::output::{Terminal, plain_name, safe, to_yaml};
 use super::ranges;
-use super::table::{Row, Table, plain};
+use super::table::{Row, noted, plain};
 use crate::api::LAST_APPLIED;
 use crate::tables::explained::{age, policy, reason_of_address, reason_of_claim, source, workload};
 
@@ -117,7 +117,12 @@ impl Page {
             .push_str(&format!("{:<16}{}\n", format!("{label}:"), safe(value)));
     }
 
-    /// One value below the other.
+    /// A field that is left out if there is nothing to say.
+    fn optional(&mut self, label: &str, value: &str) {
+        self.fields(label, Some(value).filter(|value| !value.is_empty()));
+    }
+
+    /// One value below the other; nothing if there is none.
     fn fields(&mut self, label: &str, values: impl IntoIterator<Item: AsRef<str>>) {
         let mut values = values.into_iter();
         if let Some(first) = values.next() {
@@ -130,23 +135,13 @@ impl Page {
 
     /// What became of the object lately, the last at the end.
     fn events(&mut self, events: &[Value]) {
-        let text = |event: &Value, name: &str| event[name].as_str().unwrap_or_default().to_owned();
         let line = |event: &Value| {
             let last = Timestamp::deserialize(&event["lastTimestamp"]);
-            let last = last.map_or_else(
-                |_| String::new(),
-                |last| format!("{} ago  ", last.age(self.now)),
-            );
-            format!(
-                "{last}{}: {}",
-                text(event, "reason"),
-                text(event, "message")
-            )
+            let last = last.map_or(String::new(), |t| format!("{} ago  ", t.age(self.now)));
+            let text = |name| event[name].as_str().unwrap_or_default();
+            safe(&format!("{last}{}: {}", text("reason"), text("message"))).into_owned()
         };
-        let lines: Vec<String> = events
-            .iter()
-            .map(|event| safe(&line(event)).into())
-            .collect();
+        let lines = Vec::from_iter(events.iter().map(line));
         if !lines.is_empty() {
             self.block("Events", &lines.join("\n"));
         }
@@ -172,16 +167,11 @@ impl Page {
         }
     }
 
-    fn foot(
-        &mut self,
-        meta: &ObjectMeta,
-        spec: &Value,
-        status_extra: &Value,
-        conditions: &[Condition],
-    ) {
-        for (title, rest) in [("Other fields", spec), ("Other status", status_extra)] {
-            if rest.as_object().is_some_and(|map| !map.is_empty()) {
-                self.block(title, &to_yaml(rest));
+    /// `others` are the fields of spec and status that are not known here.
+    fn foot(&mut self, meta: &ObjectMeta, others: [&Extra; 2], conditions: &[Condition]) {
+        for (title, rest) in ["Other fields", "Other status"].into_iter().zip(others) {
+            if !rest.is_empty() {
+                self.block(title, &to_yaml(&rest.clone().into()));
             }
         }
         self.conditions(conditions);
@@ -206,26 +196,19 @@ impl Page {
         if conditions.is_empty() {
             return;
         }
-        let row = |c: &Condition| Row {
-            cells: vec![
-                c.type_.as_str().into(),
-                c.status.as_str().into(),
-                c.reason.as_str().into(),
-                age(
-                    c.last_transition_time.as_ref().and_then(ConditionTime::at),
-                    self.now,
-                )
-                .into(),
-            ],
-            note: c.message.clone(),
+        let row = |c: &Condition| {
+            let since = c.last_transition_time.as_ref().and_then(ConditionTime::at);
+            let cells = [
+                &c.type_,
+                c.status.as_str(),
+                &c.reason,
+                &age(since, self.now),
+            ];
+            Row::new(cells, &c.message)
         };
-        let table = Table {
-            columns: vec!["TYPE", "STATUS", "REASON", "AGE"],
-            spare: None,
-            note: "MESSAGE",
-            rows: conditions.iter().map(row).collect(),
-        };
-        self.block("Conditions", &table.render(false));
+        let columns = ["TYPE", "STATUS", "REASON", "AGE"];
+        let table = noted(&columns, "MESSAGE", conditions.iter().map(row));
+        self.block("Conditions", &table);
     }
 
     fn class(&mut self, class: &IPAddressClass) {
@@ -245,8 +228,8 @@ impl Page {
             self.block("Capacity", &plain(&columns, rows));
         }
         self.fields("Out of range", &status.out_of_range);
-        let (spec, extra) = (class.spec.extra.clone().into(), status.extra.into());
-        self.foot(&class.metadata, &spec, &extra, &status.conditions);
+        let others = [&class.spec.extra, &status.extra];
+        self.foot(&class.metadata, others, &status.conditions);
     }
 
     /// Where the next address of an exhausted class can come from.
@@ -259,21 +242,16 @@ impl Page {
         self.head(Kind::IPAddress, &address.metadata);
         self.field("Address", &address.spec.address);
         self.field("Phase", address.phase().map_or("", AddressPhase::as_str));
-        let why = reason_of_address(address);
-        if !why.is_empty() {
-            self.field("Why", &why);
-        }
+        self.optional("Why", &reason_of_address(address));
         self.field("Class", &address.spec.class_name);
         self.field("Reclaim policy", policy(address.spec.reclaim_policy));
         self.field("Held by", &held_by(address, holder));
-        if let Some(advice) = advice(address, holder) {
-            self.field("Next", &advice);
-        }
+        self.fields("Next", advice(address, holder));
         self.field("Workload", &workload(address));
         self.field("Source", &source(address));
         let status = address.status.clone().unwrap_or_default();
-        let (spec, extra) = (address.spec.extra.clone().into(), status.extra.into());
-        self.foot(&address.metadata, &spec, &extra, &status.conditions);
+        let others = [&address.spec.extra, &status.extra];
+        self.foot(&address.metadata, others, &status.conditions);
     }
 
     fn claim(
@@ -284,59 +262,36 @@ impl Page {
     ) {
         self.head(Kind::IPAddressClaim, &claim.metadata);
         self.field("Phase", claim.phase().map_or("", ClaimPhase::as_str));
-        let why = reason_of_claim(claim);
-        if !why.is_empty() {
-            self.field("Why", &why);
-        }
-        if let Some(step) = next_step(claim) {
-            self.field("Next", &step);
-        }
+        self.optional("Why", &reason_of_claim(claim));
+        self.fields("Next", next_step(claim));
         self.field("Family", claim.spec.family.as_str());
-        if !claim.spec.address_name.is_empty() {
-            self.field("Wants", &claim.spec.address_name);
-        }
+        self.optional("Wants", &claim.spec.address_name);
         self.field("Class", &class_text(claim, class));
-        if let Some(provisioner) = claim.stamp() {
-            self.field("Provisioner", provisioner);
-        }
+        self.fields("Provisioner", claim.stamp());
         let status = claim.status.clone().unwrap_or_default();
         let row = |ip: &str, name: &str, remark: &str| {
             let address = addresses.iter().find(|a| a.metadata.name == name);
             let phase = address.map(|a| a.phase().map_or("", AddressPhase::as_str));
-            Row {
-                cells: vec![
-                    ip.into(),
-                    name.into(),
-                    phase.unwrap_or("gone").into(),
-                    address.map_or(String::new(), workload).into(),
-                ],
-                note: remark.to_owned(),
-            }
+            let workload = address.map_or(String::new(), workload);
+            Row::new([ip, name, phase.unwrap_or("gone"), &workload], remark)
         };
         let reported = |name: &str| {
             let mut all = status.addresses.iter().chain(&status.lost_addresses);
             all.any(|held| held.name == name)
         };
-        let held = status
-            .addresses
-            .iter()
-            .map(|a| row(&a.address, &a.name, ""));
+        let held = status.addresses.iter();
+        let held = held.map(|a| row(&a.address, &a.name, ""));
         let lost = status.lost_addresses.iter();
         let lost = lost.map(|a| row(&a.address, &a.name, "lost"));
         let others = addresses.iter().filter(|a| !reported(&a.metadata.name));
         let others = others.map(|a| row(&a.spec.address, &a.metadata.name, remark(a, claim)));
         let rows: Vec<Row> = held.chain(lost).chain(others).collect();
         if !rows.is_empty() {
-            let table = Table {
-                columns: vec!["ADDRESS", "NAME", "PHASE", "WORKLOAD"],
-                spare: None,
-                note: "REMARK",
-                rows,
-            };
-            self.block("Addresses", &table.render(false));
+            let columns = ["ADDRESS", "NAME", "PHASE", "WORKLOAD"];
+            self.block("Addresses", &noted(&columns, "REMARK", rows));
         }
-        let (spec, extra) = (claim.spec.extra.clone().into(), status.extra.into());
-        self.foot(&claim.metadata, &spec, &extra, &status.conditions);
+        let others = [&claim.spec.extra, &status.extra];
+        self.foot(&claim.metadata, others, &status.conditions);
     }
 }
 

@@ -1,6 +1,6 @@
 //! `ipledger edit`: change an object in an editor.
 
-use std::io::{self, BufRead};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -86,7 +86,6 @@ struct Edit<'a> {
 impl Edit<'_> {
     /// Writes the object as the text says; what became of it.
     async fn write(&mut self) -> Result<&'static str, Vec<CliError>> {
-        let one = |error| vec![error];
         let document = self.document()?;
         let mut races = 0;
         loop {
@@ -94,7 +93,7 @@ impl Edit<'_> {
             if wanted == self.live {
                 return Ok("unchanged");
             }
-            match self.client.replace(&wanted, false).await {
+            match self.client.replace(&wanted).await {
                 Ok(now) => {
                     self.live = now;
                     return Ok("edited");
@@ -103,19 +102,16 @@ impl Edit<'_> {
                 Err(e) => return Err(located(&document, e)),
             }
             let key = self.live.key();
-            let now = self
-                .client
-                .get(&key)
-                .await
-                .map_err(|e| one(about(&key, e)))?;
+            let now = self.client.get(&key).await;
+            let now = now.map_err(|e| vec![about(&key, e)])?;
             let before = std::mem::replace(&mut self.live, now);
             // Controllers write the status all the time, which is none of our business.
             if shown(&before) != shown(&self.live) {
-                self.show_live().map_err(|e| one(e.into()))?;
-                return Err(one(CliError::Taken(format!(
+                self.show_live().map_err(|e| vec![e.into()])?;
+                return Err(vec![CliError::Taken(format!(
                     "{} was changed by somebody else meanwhile; what it is now stands below your text",
                     key_name(&key)
-                ))));
+                ))]);
             }
         }
     }
@@ -124,28 +120,20 @@ impl Edit<'_> {
     fn document(&self) -> Result<Document, Vec<CliError>> {
         let key = self.live.key();
         let files = std::slice::from_ref(&self.file);
-        let documents = manifest::load(files, &key.namespace, Check::Identity);
-        let (good, bad): (Vec<_>, Vec<_>) = documents.into_iter().partition(Result::is_ok);
-        let errors: Vec<CliError> = bad
-            .into_iter()
-            .filter_map(|e| e.err().map(CliError::Manifest))
-            .collect();
+        let (mut documents, errors) = manifest::load(files, &key.namespace, Check::Identity);
         if !errors.is_empty() {
             return Err(errors);
         }
-        let mut good = good.into_iter().flatten();
-        match (good.next(), good.next()) {
-            (Some(document), None) if document.object.key() == key => Ok(document),
-            (Some(document), None) => {
-                let message = format!("cannot be changed: this is {}", key_name(&key));
-                let error = document.error(&FieldError::new("metadata.name", message));
-                Err(vec![CliError::Manifest(error)])
+        let name = key_name(&key);
+        let error = match documents.pop().filter(|_| documents.is_empty()) {
+            Some(document) if document.object.key() == key => return Ok(document),
+            Some(document) => {
+                let message = format!("cannot be changed: this is {name}");
+                CliError::Manifest(document.error(&FieldError::new("metadata.name", message)))
             }
-            _ => {
-                let message = format!("leave {} alone in the text", key_name(&key));
-                Err(vec![CliError::Usage(message)])
-            }
-        }
+            None => CliError::Usage(format!("leave {name} alone in the text")),
+        };
+        Err(vec![error])
     }
 
     /// Puts the object as it is now below the text, where it changes nothing.
@@ -218,6 +206,6 @@ fn again(terminal: &mut Terminal) -> bool {
     terminal.note("edit again? [Y/n]");
     let mut answer = String::new();
     // Where nobody can answer, the input is at its end.
-    let read = io::stdin().lock().read_line(&mut answer);
+    let read = io::stdin().read_line(&mut answer);
     read.is_ok_and(|length| length > 0) && !answer.trim_start().starts_with(['n', 'N'])
 }

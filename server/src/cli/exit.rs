@@ -53,14 +53,9 @@ pub(crate) enum CliError {
     /// A server did not do what it was asked.
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// A request about one object failed.
-    #[error("{object}: {error}")]
-    Object {
-        /// `ipaddressclaim/default/web`.
-        object: String,
-        /// Why.
-        error: ClientError,
-    },
+    /// A request about one object, such as `ipaddressclaim/default/web`, failed.
+    #[error("{0}: {1}")]
+    Object(String, ClientError),
     /// There is nothing of that name.
     #[error("{0}")]
     Missing(String),
@@ -73,14 +68,9 @@ pub(crate) enum CliError {
     /// The server cannot start or go on.
     #[error(transparent)]
     Serve(#[from] ServeError),
-    /// A ledger file cannot be read, copied or written.
-    #[error("{message}")]
-    Ledger {
-        /// The code.
-        exit: Exit,
-        /// What happened, where, and what to do.
-        message: String,
-    },
+    /// A ledger cannot be read, copied or written: the code, and what happened, where, and what to do.
+    #[error("{1}")]
+    Ledger(Exit, String),
     /// Output cannot be written.
     #[error("the output cannot be written: {0}")]
     Output(#[from] std::io::Error),
@@ -91,33 +81,26 @@ pub(crate) enum CliError {
 
 /// A request about this object failed.
 pub(super) fn about(key: &Key, error: ClientError) -> CliError {
-    CliError::Object {
-        object: key_name(key),
-        error,
-    }
+    CliError::Object(key_name(key), error)
 }
 
 impl CliError {
     /// A ledger, or what stands for one, cannot be used now.
     pub(crate) fn unavailable(reason: impl fmt::Display) -> CliError {
-        CliError::Ledger {
-            exit: Exit::Unavailable,
-            message: reason.to_string(),
-        }
+        CliError::Ledger(Exit::Unavailable, reason.to_string())
     }
 
     /// The exit code.
     pub(crate) fn exit(&self) -> Exit {
         match self {
             CliError::Usage(_) | CliError::Manifest(_) => Exit::Usage,
-            CliError::Client(e) | CliError::Object { error: e, .. } => client_exit(e),
+            CliError::Client(e) | CliError::Object(_, e) => client_exit(e),
             CliError::Missing(_) => Exit::NotFound,
             CliError::Taken(_) => Exit::Conflict,
             CliError::TimeOut(_) => Exit::TimeOut,
             CliError::Serve(e) => e.exit(),
-            CliError::Ledger { exit, .. } => *exit,
+            CliError::Ledger(exit, _) | CliError::Reported(exit) => *exit,
             CliError::Output(_) => Exit::Other,
-            CliError::Reported(exit) => *exit,
         }
     }
 
@@ -125,20 +108,19 @@ impl CliError {
     /// reasons of the API where it has one.
     pub(crate) fn to_json(&self) -> String {
         let (code, reason) = match self {
-            CliError::Client(e) | CliError::Object { error: e, .. } => (e.code(), e.reason()),
+            CliError::Client(e) | CliError::Object(_, e) => e.code_and_reason(),
             CliError::Usage(_) => (400, "BadRequest"),
             CliError::Manifest(_) => (422, "Invalid"),
             CliError::Missing(_) => (404, "NotFound"),
-            CliError::Taken(_) => (409, "Conflict"),
+            CliError::Taken(_) | CliError::Ledger(Exit::Conflict, _) => (409, "Conflict"),
             CliError::TimeOut(_) => (504, "Timeout"),
-            CliError::Ledger { exit, .. } if *exit == Exit::Conflict => (409, "Conflict"),
-            CliError::Ledger { .. } => (503, "ServiceUnavailable"),
+            CliError::Ledger(..) => (503, "ServiceUnavailable"),
             CliError::Serve(_) | CliError::Output(_) | CliError::Reported(_) => {
                 (500, "InternalError")
             }
         };
         let retryable = match self {
-            CliError::Client(e) | CliError::Object { error: e, .. } => e.is_retryable(),
+            CliError::Client(e) | CliError::Object(_, e) => e.is_retryable(),
             CliError::TimeOut(_) => true,
             _ => false,
         };
@@ -173,12 +155,9 @@ impl Failures {
 
 impl From<CopyError> for CliError {
     fn from(error: CopyError) -> CliError {
-        CliError::Ledger {
-            exit: match error {
-                CopyError::Exists { .. } => Exit::Conflict,
-                _ => Exit::Unavailable,
-            },
-            message: error.to_string(),
+        match error {
+            CopyError::Exists { .. } => CliError::Ledger(Exit::Conflict, error.to_string()),
+            _ => CliError::unavailable(error),
         }
     }
 }
@@ -216,15 +195,11 @@ pub(crate) fn client_exit(error: &ClientError) -> Exit {
     }
 }
 
-impl fmt::Display for Exit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", *self as u8)
-    }
-}
-
-impl From<Exit> for std::process::ExitCode {
-    fn from(exit: Exit) -> Self {
-        Self::from(exit as u8)
+/// What was done to an object of a store; that it is gone is just as well.
+pub(super) fn or_gone<T>(done: Result<T, StoreError>) -> Result<(), StoreError> {
+    match done {
+        Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
+        Err(e) => Err(e),
     }
 }
 
@@ -236,12 +211,7 @@ mod tests {
     use crate::cli::client::Status;
 
     fn answered(code: u16, reason: &str) -> CliError {
-        CliError::Client(ClientError::Status(Status {
-            code,
-            reason: reason.to_owned(),
-            message: "m".to_owned(),
-            causes: Vec::new(),
-        }))
+        CliError::Client(ClientError::refusal(code, reason, "m".to_owned()))
     }
 
     #[test]

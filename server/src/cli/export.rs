@@ -5,29 +5,27 @@
 mod csv;
 mod dns;
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use ipledger_core::api::{GROUP, Kind, Object};
 use ipledger_core::store::{Store, StoreExt};
-use ipledger_store_sqlite::{CopyError, Options, SqliteStore, backup};
+use ipledger_store_sqlite::{CopyError, Options, backup};
 use serde::{Deserialize, Serialize};
 
 use super::args::ExportAs;
-use super::client::{Client, Scope};
+use super::client::{Client, MeantServer, Scope};
 use super::exit::CliError;
-use super::folder::Folder;
+use super::folder::{Folder, private_file};
 use super::output::{Terminal, to_json_line};
 use crate::ledger::{Ledger, Location};
 
 /// The form of the lines.
 pub(super) const VERSION: u32 = 1;
 /// Objects asked for in one page of a list.
-const PAGE: usize = 1_000;
+pub(super) const PAGE: usize = 1_000;
 /// How often the ledger is read until it stays the same, and the pause in between.
 const READS: usize = 20;
 const PAUSE: Duration = Duration::from_millis(200);
@@ -42,32 +40,31 @@ pub(super) struct Header {
     pub(super) objects: usize,
 }
 
-/// Where the objects are.
-pub(super) enum Source {
-    /// Behind a server.
-    Server(Client),
-    /// In a ledger, which may be in use.
-    Ledger(Location),
-}
-
-/// Exports a ledger to a new file, or to standard output.
+/// Exports a ledger, or else that of the server, to a new file or to standard output.
 ///
 /// # Errors
 /// The ledger cannot be read, or does not stay the same long enough; the file exists or cannot be
 /// written.
 pub(super) async fn run(
-    source: Source,
+    server: &MeantServer,
+    ledger: Option<Location>,
     output: Option<&Path>,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let objects = match source {
-        Source::Server(client) => at_one_moment(&Reading::Server(client)).await?,
-        Source::Ledger(Location::File(db)) => of_file(&db).await?,
-        Source::Ledger(other) => {
-            let ledger = Ledger::open(&other).await?;
-            let objects = at_one_moment(&Reading::Store(ledger.store())).await;
-            ledger.close().await?;
-            let objects = objects?;
+    let objects = match ledger {
+        None => {
+            let (client, all) = (server.client()?, Scope::default());
+            at_one_moment(async |kind| Ok(client.list(kind, &all).await?.items)).await?
+        }
+        // A backup is a ledger at one moment, and reading it leaves the ledger itself alone.
+        Some(Location::File(db)) => {
+            let folder = Folder::new("export")?;
+            let copy = folder.path().join("ledger.db");
+            backup(&db, &copy, &Options::default()).await?;
+            of_ledger(&Location::File(copy)).await?
+        }
+        Some(other) => {
+            let objects = of_ledger(&other).await?;
             // Any prefix can be read. An empty backup would be noticed when it is needed.
             if objects.is_empty() {
                 let message = format!("there is nothing at {other}; is that where the ledger is?");
@@ -77,12 +74,9 @@ pub(super) async fn run(
         }
     };
     let Some(path) = output else {
-        for line in lines(&objects) {
-            terminal.print(&line)?;
-        }
-        return Ok(());
+        return lines(&objects).try_for_each(|line| terminal.print(&line));
     };
-    write(path, lines(&objects)).map_err(|e| CopyError::of_target(path, &e))?;
+    write(path, lines(&objects))?;
     terminal.line(&format!("{} holds {}", path.display(), counted(&objects)))
 }
 
@@ -101,7 +95,7 @@ pub(super) async fn in_form(
         ExportAs::Dns(args) => (dns::text(client, &args, namespace, terminal).await?, None),
     };
     match output {
-        Some(path) => Ok(write(&path, [text]).map_err(|e| CopyError::of_target(&path, &e))?),
+        Some(path) => write(&path, [text]),
         None => terminal.print(&text),
     }
 }
@@ -118,44 +112,33 @@ pub(super) fn counted(objects: &[Object]) -> String {
     told.join(", ")
 }
 
-/// A backup is a ledger at one moment, and reading it leaves the ledger itself alone.
-async fn of_file(db: &Path) -> Result<Vec<Object>, CliError> {
-    let folder = Folder::new("export")?;
-    let copy = folder.path().join("ledger.db");
-    backup(db, &copy, &Options::default()).await?;
-    let store = SqliteStore::open(&copy, &Options::default()).await;
-    let store = Arc::new(store?);
-    let objects = at_one_moment(&Reading::Store(store.clone())).await;
-    store.close().await?;
+async fn of_ledger(location: &Location) -> Result<Vec<Object>, CliError> {
+    let ledger = Ledger::open(location).await?;
+    let objects = of_store(&*ledger.store()).await;
+    ledger.close().await?;
     objects
 }
 
-/// What can be listed.
-pub(super) enum Reading {
-    Server(Client),
-    Store(Arc<dyn Store>),
-}
-
-impl Reading {
-    async fn list_all(&self) -> Result<Vec<Object>, CliError> {
-        let mut objects = Vec::new();
-        for kind in Kind::exported() {
-            objects.extend(match self {
-                Reading::Server(client) => client.list(kind, &Scope::default()).await?.items,
-                // Left out, an unreadable object would be missed: what it holds would be taken for unused.
-                Reading::Store(store) => store.list_whole(kind, PAGE).await?,
-            });
-        }
-        Ok(objects)
-    }
+pub(super) async fn of_store(store: &dyn Store) -> Result<Vec<Object>, CliError> {
+    // Left out, an unreadable object would be missed: what it holds would be taken for unused.
+    at_one_moment(async |kind| Ok(store.list_whole(kind, PAGE).await?)).await
 }
 
 /// All objects as they were at one moment. No store lists several kinds at one, so they are read
 /// until two readings are the same: between the two, all of it was true.
-pub(super) async fn at_one_moment(reading: &Reading) -> Result<Vec<Object>, CliError> {
-    let mut last = reading.list_all().await?;
+async fn at_one_moment(
+    list: impl AsyncFn(Kind) -> Result<Vec<Object>, CliError>,
+) -> Result<Vec<Object>, CliError> {
+    let read = async || {
+        let mut objects = Vec::new();
+        for kind in Kind::exported() {
+            objects.extend(list(kind).await?);
+        }
+        Ok::<_, CliError>(objects)
+    };
+    let mut last = read().await?;
     for _ in 0..READS {
-        let now = reading.list_all().await?;
+        let now = read().await?;
         if now == last {
             return Ok(now);
         }
@@ -180,19 +163,12 @@ fn lines(objects: &[Object]) -> impl Iterator<Item = String> {
 }
 
 /// Writes a new file, for this user only.
-fn write(path: &Path, lines: impl IntoIterator<Item = String>) -> std::io::Result<()> {
-    let mut options = OpenOptions::new();
-    let file = options
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(path)?;
-    let written = write_to(file, lines);
-    if written.is_err() {
+fn write(path: &Path, lines: impl IntoIterator<Item = String>) -> Result<(), CliError> {
+    let written = private_file(path).and_then(|file| {
         // A part would be refused by an import anyway.
-        let _ = std::fs::remove_file(path);
-    }
-    written
+        write_to(file, lines).inspect_err(|_| drop(std::fs::remove_file(path)))
+    });
+    Ok(written.map_err(|e| CopyError::of_target(path, &e))?)
 }
 
 fn write_to(file: File, lines: impl IntoIterator<Item = String>) -> std::io::Result<()> {

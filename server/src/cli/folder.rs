@@ -1,8 +1,14 @@
-//! A folder for the meantime.
+//! Folders for the meantime, and files, for this user only.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
+use std::fs::{DirBuilder, File};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+
+/// Creates a file that is not there yet.
+pub(super) fn private_file(path: &Path) -> std::io::Result<File> {
+    let mut options = File::options();
+    options.write(true).create_new(true).mode(0o600).open(path)
+}
 
 /// A folder for this user only that is removed with everything in it.
 pub(super) struct Folder(PathBuf);
@@ -29,16 +35,13 @@ impl Folder {
     }
 
     /// Leaves the folder to the user.
-    pub(super) fn keep(mut self) {
-        self.0 = PathBuf::new();
+    pub(super) fn keep(self) {
+        std::mem::forget(self);
     }
 }
 
 impl Drop for Folder {
     fn drop(&mut self) {
-        if self.0.as_os_str().is_empty() {
-            return;
-        }
         // What cannot be removed has a name that tells what it was.
         let _ = std::fs::remove_dir_all(&self.0);
     }

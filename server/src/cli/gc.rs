@@ -8,7 +8,6 @@ use std::time::{Duration, SystemTime};
 use ipledger_core::api::{IPHolderSpec, Key, Kind, NodeSpec, Timestamp};
 use ipledger_core::gc::LiveList;
 use ipledger_core::net::Ip;
-use serde_json::Value;
 
 use super::args::GcArgs;
 use super::client::Client;
@@ -42,7 +41,7 @@ pub(super) async fn run(
 }
 
 async fn show(client: &Client, terminal: &mut Terminal) -> Result<(), CliError> {
-    let report: LeaksReport = client.ipam("leaks", None::<&Value>).await?;
+    let report: LeaksReport = client.report("leaks", &[]).await?;
     if report.leaks.is_empty() {
         return terminal.line("every address that is held has somebody who lives, or may");
     }

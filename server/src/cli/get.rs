@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ipledger_core::api::{Key, Kind, Object};
+use ipledger_core::api::{Key, Kind};
 use serde_json::json;
 
+use super::args::GetArgs;
 use super::client::{Client, Line, Scope};
 use super::columns;
 use super::exit::{CliError, Failures, about};
@@ -14,25 +15,11 @@ use super::output::{
     Format, Terminal, key_name, list_value, printed, to_json, to_json_line, to_yaml,
 };
 use super::table::{Layout, Row};
-use super::target::Target;
+use super::target::{Target, target};
 use crate::tables::{AGE, Head};
 
-/// What to get.
-pub(super) struct Request {
-    /// The objects.
-    pub(super) target: Target,
-    /// Only this namespace, for a list.
-    pub(super) namespace: Option<String>,
-    /// Only objects with these labels, for a list.
-    pub(super) labels: Option<String>,
-    /// How to print.
-    pub(super) format: Format,
-    /// Whether to go on printing changes.
-    pub(super) watch: bool,
-}
-
 fn sort(lines: &mut [Line]) {
-    lines.sort_by(|a, b| columns::order(&a.object, &b.object));
+    lines.sort_by_cached_key(|line| columns::order(&line.object));
 }
 
 /// Prints objects.
@@ -41,21 +28,40 @@ fn sort(lines: &mut [Line]) {
 /// There is no object of that name, or the server cannot be reached or refuses.
 pub(super) async fn run(
     client: &Client,
-    request: Request,
+    args: GetArgs,
+    namespace: &str,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    match (&request.target, request.watch) {
-        (_, true) => watch(client, &request, terminal).await,
-        (Target::These(keys), false) => {
+    if args.all_namespaces && !args.names.is_empty() {
+        let message =
+            "names are looked for in one namespace; leave out --all-namespaces, or the names";
+        return Err(CliError::Usage(message.to_owned()));
+    }
+    let format = args.output;
+    let scope = Scope {
+        namespace: (!args.all_namespaces).then(|| namespace.to_owned()),
+        labels: args.selector,
+        ..Scope::default()
+    };
+    match target(&args.kind, &args.names, namespace)? {
+        Target::All(kind) if args.watch => watch(client, kind, scope, format, terminal).await,
+        Target::These(keys) if args.watch => match keys.as_slice() {
+            [key] => watch(client, key.kind, Scope::of(key), format, terminal).await,
+            _ => {
+                let text = "--watch follows all objects of a kind, or one".to_owned();
+                Err(CliError::Usage(text))
+            }
+        },
+        Target::These(keys) => {
             let mut failures = Failures::default();
             let mut items = Vec::new();
-            for key in keys {
+            for key in &keys {
                 match client.get_as::<Line>(key).await {
                     Ok(object) => items.push(object),
                     Err(error) => failures.add(about(key, error), terminal),
                 }
             }
-            let text = match (items.as_slice(), request.format) {
+            let text = match (items.as_slice(), format) {
                 ([], _) => String::new(),
                 // An object that was named alone is printed as it is, several as a list.
                 ([one], Format::Json) if keys.len() == 1 => to_json(&printed(&one.object)),
@@ -65,39 +71,30 @@ pub(super) async fn run(
             terminal.print(&text)?;
             failures.end(terminal)
         }
-        (Target::All(kind), false) => {
-            let scope = Scope {
-                namespace: request.namespace.clone(),
-                labels: request.labels.clone(),
-                ..Scope::default()
-            };
-            let listed = client.list_as(*kind, &scope).await;
+        Target::All(kind) => {
+            let listed = client.list_as(kind, &scope).await;
             terminal.warnings(client);
             let mut items = listed?.items;
             sort(&mut items);
-            if items.is_empty() && matches!(request.format, Format::Table | Format::Wide) {
-                terminal.note(&nothing(*kind, scope.namespace.as_deref()));
+            if items.is_empty() && matches!(format, Format::Table | Format::Wide) {
+                terminal.note(&nothing(kind, scope.namespace.as_deref()));
                 return Ok(());
             }
-            terminal.print(&many(&items, request.format, terminal.colour))
+            terminal.print(&many(&items, format, terminal.colour))
         }
     }
 }
 
 fn nothing(kind: Kind, namespace: Option<&str>) -> String {
+    let kinds = kind.plural();
     match namespace.filter(|_| kind.namespaced()) {
-        Some(namespace) => {
-            format!(
-                "no {} in namespace {namespace} (-A shows all namespaces)",
-                kind.plural()
-            )
-        }
-        None => format!("no {}", kind.plural()),
+        Some(name) => format!("no {kinds} in namespace {name} (-A shows all namespaces)"),
+        None => format!("no {kinds}"),
     }
 }
 
 fn many(lines: &[Line], format: Format, colour: bool) -> String {
-    let objects = || -> Vec<Object> { lines.iter().map(|line| line.object.clone()).collect() };
+    let objects = lines.iter().map(|line| &line.object);
     match format {
         // Each kind has columns of its own.
         Format::Table | Format::Wide => {
@@ -106,40 +103,22 @@ fn many(lines: &[Line], format: Format, colour: bool) -> String {
                 kinds.map(|lines| columns::table(lines, format == Format::Wide).render(colour));
             tables.collect::<Vec<_>>().join("\n")
         }
-        Format::Json => to_json(&list_value(&objects())),
-        Format::Yaml => to_yaml(&list_value(&objects())),
-        Format::Name => lines
-            .iter()
-            .map(|line| format!("{}\n", key_name(&line.object.key())))
-            .collect(),
+        Format::Json => to_json(&list_value(objects)),
+        Format::Yaml => to_yaml(&list_value(objects)),
+        Format::Name => objects.map(|o| key_name(&o.key()) + "\n").collect(),
     }
 }
 
 /// Prints what there is, then every change, until the server goes or the user stops it.
 async fn watch(
     client: &Client,
-    request: &Request,
+    kind: Kind,
+    scope: Scope,
+    format: Format,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let (kind, scope) = match &request.target {
-        Target::All(kind) => (
-            *kind,
-            Scope {
-                namespace: request.namespace.clone(),
-                labels: request.labels.clone(),
-                ..Scope::default()
-            },
-        ),
-        Target::These(keys) => match keys.as_slice() {
-            [key] => (key.kind, Scope::of(key)),
-            _ => {
-                let text = "--watch follows all objects of a kind, or one".to_owned();
-                return Err(CliError::Usage(text));
-            }
-        },
-    };
     let mut follower = Follower::new(client.clone(), kind, scope);
-    let mut printer = Printer::new(request.format, terminal.colour);
+    let mut printer = Printer::new(format, terminal.colour);
     loop {
         let text = printer.take(follower.next().await?);
         terminal.warnings(client);
@@ -150,6 +129,7 @@ async fn watch(
 }
 
 /// Turns what is seen into text: each object when it comes, changes or goes.
+#[derive(Default)]
 struct Printer {
     format: Format,
     colour: bool,
@@ -165,9 +145,7 @@ impl Printer {
         Printer {
             format,
             colour,
-            heads: Arc::default(),
-            layout: None,
-            seen: BTreeMap::new(),
+            ..Printer::default()
         }
     }
 
@@ -261,6 +239,8 @@ impl Printer {
 
 #[cfg(test)]
 mod tests {
+    use ipledger_core::api::Object;
+
     use super::*;
 
     fn claim(name: &str, revision: u64, phase: &str) -> Line {

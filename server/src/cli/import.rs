@@ -27,6 +27,7 @@ use ipledger_core::api::Object;
 use ipledger_core::store::Store;
 use ipledger_store_sqlite::{CopyError, Options, SqliteStore, restore};
 
+use super::args::ImportArgs;
 use super::exit::{CliError, Exit};
 use super::export::counted;
 use super::output::Terminal;
@@ -35,59 +36,51 @@ use crate::ledger::Location;
 /// How often the progress line is drawn again.
 const REDRAW: Duration = Duration::from_millis(100);
 
-/// What to import, and where to.
-pub(super) struct Request<'a> {
-    /// The export.
-    pub(super) file: &'a Path,
-    /// The ledger to make.
-    pub(super) to: &'a Location,
-    /// Only check the file and say what would be done.
-    pub(super) dry_run: bool,
-    /// Import although the core will change some of it.
-    pub(super) accept_changes: bool,
-}
-
 /// Makes a ledger from an export. No server can work on a part of it; after a crash the same command
 /// goes on.
 ///
 /// # Errors
 /// The file is no whole export; the core would change what is imported; the ledger exists or
 /// cannot be written; somebody works on it.
-pub(super) async fn run(request: Request<'_>, terminal: &mut Terminal) -> Result<(), CliError> {
-    let objects = file::read(request.file)?;
+pub(super) async fn run(args: ImportArgs, terminal: &mut Terminal) -> Result<(), CliError> {
+    // The arguments ask for it.
+    let file = args.file.unwrap_or_default();
+    let to = args.store.location()?.or(args.db.map(Location::File));
+    let to = to.ok_or_else(|| CliError::Usage("where to? write --db or --store".to_owned()))?;
+    let objects = file::read(&file)?;
     let findings = check::findings(&objects);
     for finding in &findings {
         terminal.warn(finding);
     }
-    if !findings.is_empty() && !request.accept_changes {
+    if !findings.is_empty() && !args.accept_changes {
         return Err(CliError::Usage(format!(
             "{} objects lean on what is not in {}, and would not stay as they are; nothing was \
              written: export again when the ledger is at rest, or accept it with --accept-changes",
             findings.len(),
-            request.file.display()
+            file.display()
         )));
     }
-    if let Location::File(db) = request.to
+    if let Location::File(db) = &to
         && db.exists()
     {
         let path = db.to_owned();
         return Err(CopyError::Exists { path }.into());
     }
     let what = counted(&objects);
-    if request.dry_run {
+    if args.dry_run {
         return terminal.line(&format!(
             "{} can be imported: {what} (dry run)",
-            request.file.display()
+            file.display()
         ));
     }
-    let start = match request.to {
+    let start = match &to {
         Location::File(db) => into_file(db, &objects, terminal).await?,
         #[cfg(feature = "etcd")]
         Location::Etcd(location) => etcd::import(location, &objects, terminal).await?,
         #[cfg(not(feature = "etcd"))]
         Location::Etcd(_) => return Err(crate::ledger::not_built().into()),
     };
-    terminal.line(&format!("{} holds {what}; {start}", request.to))
+    terminal.line(&format!("{to} holds {what}; {start}"))
 }
 
 /// Makes a ledger file, which appears under its name when it is complete.
@@ -137,15 +130,14 @@ fn partial(db: &Path) -> PathBuf {
 }
 
 fn failed(error: &load::LoadError, partial: &dyn std::fmt::Display) -> CliError {
-    CliError::Ledger {
-        exit: match error {
-            load::LoadError::Store(_) => Exit::Unavailable,
-            load::LoadError::Foreign { .. } | load::LoadError::Interfered { .. } => Exit::Conflict,
-        },
-        message: format!(
-            "{error}; what is done so far is in {partial}, and the same command goes on from there"
-        ),
-    }
+    let exit = match error {
+        load::LoadError::Store(_) => Exit::Unavailable,
+        load::LoadError::Foreign { .. } | load::LoadError::Interfered { .. } => Exit::Conflict,
+    };
+    let message = format!(
+        "{error}; what is done so far is in {partial}, and the same command goes on from there"
+    );
+    CliError::Ledger(exit, message)
 }
 
 /// A line on a terminal that says how far the work has come.

@@ -1,6 +1,6 @@
 //! `ipledger ipam`: addresses of blocks, for workloads on nodes.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::args::{AssignArgs, Ipam};
 use super::client::Client;
@@ -28,7 +28,7 @@ pub(super) async fn run(
                 ip,
                 ..ReleaseRequest::default()
             };
-            let released: Released = client.ipam("release", Some(&request)).await?;
+            let released: Released = client.ipam("release", &request).await?;
             match released.count {
                 0 => terminal.line("nothing was held"),
                 count if released.ips.is_empty() => {
@@ -41,7 +41,7 @@ pub(super) async fn run(
             }
         }
         Ipam::Show { pool, blocks } => {
-            let mut report = usage(client).await?;
+            let mut report: UsageReport = client.report("usage", &[]).await?;
             if let Some(name) = &pool {
                 report.pools.retain(|pool| pool.name == *name);
                 report.blocks.retain(|block| block.pool == *name);
@@ -60,7 +60,7 @@ pub(super) async fn run(
             Ok(())
         }
         Ipam::Check => {
-            let report = usage(client).await?;
+            let report: UsageReport = client.report("usage", &[]).await?;
             if report.problems.is_empty() {
                 terminal.line("records, blocks, pools and nodes fit together")?;
             }
@@ -73,15 +73,11 @@ pub(super) async fn run(
         }
         Ipam::Routes { watch: true } => routes::follow(client, terminal).await,
         Ipam::Routes { watch: false } => {
-            let report = usage(client).await?;
+            let report: UsageReport = client.report("usage", &[]).await?;
             let mut blocks = report.blocks.iter();
             blocks.try_for_each(|block| terminal.line(&format!("{} {}", block.cidr, block.node)))
         }
     }
-}
-
-async fn usage(client: &Client) -> Result<UsageReport, CliError> {
-    Ok(client.ipam("usage", None::<&Value>).await?)
 }
 
 async fn assign(
@@ -98,7 +94,7 @@ async fn assign(
         pools: args.pool,
         attributes: args.attr.into_iter().collect(),
     };
-    let assigned: Assigned = client.ipam("assign", Some(&request)).await?;
+    let assigned: Assigned = client.ipam("assign", &request).await?;
     if terminal.json {
         return terminal.print(&to_json_line(&json!(assigned)));
     }

@@ -7,11 +7,9 @@ use std::time::{Duration, SystemTime};
 use ipledger_core::api::{
     ClaimPhase, IPAddressClaim, Key, Kind, Object, Timestamp, find_condition, names,
 };
-use tokio::sync::mpsc;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, timeout_at};
 
-use super::client::{Client, ClientError, Line, Scope};
+use super::client::{Client, Line, Scope};
 use super::columns;
 use super::exit::CliError;
 use super::follow::{Follower, Seen};
@@ -38,38 +36,18 @@ pub(super) async fn show(
 ) -> Result<(), CliError> {
     let mut screen = Screen::new(terminal.interactive && wanted.len() <= MAX_REDRAWN);
     let mut board = Board::new(wanted);
-    let (sender, mut changes) = mpsc::channel::<Result<Seen, ClientError>>(64);
-    let mut tasks = JoinSet::new();
     let mut follower = Follower::new(client.clone(), Kind::IPAddressClaim, Scope::default());
-    tasks.spawn(async move {
-        loop {
-            let seen = follower.next().await;
-            let failed = seen.is_err();
-            if sender.send(seen).await.is_err() || failed {
-                return;
-            }
-        }
-    });
     let mut changed_at = Instant::now();
     loop {
-        let quiet_at = board.settled_after().map(|quiet| changed_at + quiet);
-        let settled = async {
-            match quiet_at {
-                Some(at) => sleep_until(at).await,
-                None => std::future::pending().await,
-            }
+        let seen = match board.settled_after() {
+            Some(quiet) => timeout_at(changed_at + quiet, follower.next()).await,
+            None => Ok(follower.next().await),
         };
-        tokio::select! {
-            biased;
-            seen = changes.recv() => {
-                let Some(seen) = seen else { break };
-                let changed = board.take(seen?);
-                if !changed.is_empty() {
-                    changed_at = Instant::now();
-                    screen.changed(&board, &changed, terminal)?;
-                }
-            }
-            () = settled => break,
+        let Ok(seen) = seen else { break };
+        let changed = board.take(seen?);
+        if !changed.is_empty() {
+            changed_at = Instant::now();
+            screen.changed(&board, &changed, terminal)?;
         }
     }
     screen.finish(&board, terminal)
@@ -102,16 +80,10 @@ impl Board {
             Seen::Listed(objects) => {
                 self.listed = true;
                 let there: BTreeSet<Key> = objects.iter().map(Object::key).collect();
-                let (stay, gone) = std::mem::take(&mut self.claims)
-                    .into_iter()
-                    .partition::<BTreeMap<_, _>, _>(|(key, _)| there.contains(key));
-                self.claims = stay;
-                let new = objects
-                    .into_iter()
-                    .filter_map(|object| self.applied(object));
-                let mut changed: Vec<Key> = new.collect();
-                changed.extend(gone.into_keys());
-                changed
+                let gone = self.claims.extract_if(.., |key, _| !there.contains(key));
+                let gone = Vec::from_iter(gone.map(|(key, _)| key));
+                let new = objects.into_iter().filter_map(|o| self.applied(o));
+                new.chain(gone).collect()
             }
         }
     }
@@ -153,10 +125,7 @@ impl Board {
 
     fn table(&self, colour: bool) -> String {
         let now = Timestamp::from(SystemTime::now());
-        let lines = self
-            .claims
-            .values()
-            .map(|claim| Line::of(claim.clone(), now));
+        let lines = self.claims.values().map(|c| Line::of(c.clone(), now));
         columns::table(&lines.collect::<Vec<_>>(), false).render(colour)
     }
 
@@ -177,11 +146,7 @@ impl Board {
             None => String::new(),
         };
         let parts = [name.as_str(), phase, &addresses, &reason];
-        parts
-            .into_iter()
-            .filter(|part| !part.is_empty())
-            .collect::<Vec<_>>()
-            .join(" ")
+        Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(" ")
     }
 }
 

@@ -7,10 +7,11 @@ mod identity;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use ipledger_core::api::{Key, Kind, Object, validate};
+use ipledger_core::api::{Key, Object, validate};
 use ipledger_core::store::FieldError;
 use serde_json::Value;
 
@@ -18,7 +19,7 @@ use super::exit::{CliError, Exit};
 use super::lines::{Node, Tree};
 use super::output::Terminal;
 use super::printed::without_server_fields;
-use identity::{identity_errors, kind_of, label, metadata_errors};
+use identity::{identity_errors, kind_of, label, metadata_errors, offered};
 
 /// One object of a manifest.
 #[derive(Clone, Debug, PartialEq)]
@@ -30,7 +31,7 @@ pub(crate) struct Document {
 }
 
 /// What is wrong with a manifest.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ManifestError {
     /// The file as the user named it; `standard input` for `-`.
     pub(crate) file: String,
@@ -42,6 +43,18 @@ pub(crate) struct ManifestError {
     pub(crate) field: String,
     /// What is wrong and what to do.
     pub(crate) message: String,
+}
+
+impl ManifestError {
+    fn at(file: &str, node: &Node, object: String, error: &FieldError) -> ManifestError {
+        ManifestError {
+            file: file.to_owned(),
+            line: Some(node.line_of(&error.field)),
+            object,
+            field: error.field.clone(),
+            message: error.message.clone(),
+        }
+    }
 }
 
 impl fmt::Display for ManifestError {
@@ -62,22 +75,14 @@ impl fmt::Display for ManifestError {
 impl Document {
     /// An error about a field of this object, at the field's line or that of its nearest parent.
     pub(crate) fn error(&self, error: &FieldError) -> ManifestError {
-        ManifestError {
-            file: self.file.clone(),
-            line: Some(self.node.line_of(&error.field)),
-            object: self.object.key().to_string(),
-            field: error.field.clone(),
-            message: error.message.clone(),
-        }
+        ManifestError::at(&self.file, &self.node, self.object.key().to_string(), error)
     }
 }
 
 /// Says that what only a server decides is not taken from manifests.
 pub(crate) fn note_ignored(documents: &[Document], terminal: &mut Terminal) {
-    if documents
-        .iter()
-        .any(|d| d.object.fields.contains_key("status"))
-    {
+    let has_status = |d: &Document| d.object.fields.contains_key("status");
+    if documents.iter().any(has_status) {
         terminal.note("the `status` of the manifests is ignored: only controllers write it");
     }
 }
@@ -97,7 +102,7 @@ pub(crate) fn load(
     files: &[PathBuf],
     namespace: &str,
     check: Check,
-) -> Vec<Result<Document, ManifestError>> {
+) -> (Vec<Document>, Vec<CliError>) {
     let mut reader = Reader::new(namespace, check);
     for path in files {
         let file = if is_stdin(path) {
@@ -107,30 +112,32 @@ pub(crate) fn load(
         };
         match read(path) {
             Ok(text) => reader.add_file(&file, &text),
-            Err(reason) => reader.fail(&file, None, "", "", format!("cannot be read: {reason}")),
+            Err(reason) => reader.fail(&file, None, format!("cannot be read: {reason}")),
         }
     }
-    reader.found
+    let (mut documents, mut errors) = (Vec::new(), Vec::new());
+    for found in reader.found {
+        match found {
+            Ok(document) => documents.push(document),
+            Err(e) => errors.push(CliError::Manifest(e)),
+        }
+    }
+    (documents, errors)
 }
 
-/// The documents of [`load`] that can be used. The mistakes of the others are printed, and make the exit code `Usage`.
+/// The documents of [`load`] that can be used. The mistakes of the others are printed, and make the second part an error.
 pub(crate) fn usable(
     files: &[PathBuf],
     namespace: &str,
     check: Check,
     terminal: &mut Terminal,
-) -> (Vec<Document>, Exit) {
-    let (mut documents, mut exit) = (Vec::new(), Exit::Ok);
-    for document in load(files, namespace, check) {
-        match document {
-            Ok(document) => documents.push(document),
-            Err(e) => {
-                terminal.error(&CliError::Manifest(e));
-                exit = Exit::Usage;
-            }
-        }
+) -> (Vec<Document>, Result<(), CliError>) {
+    let (documents, errors) = load(files, namespace, check);
+    errors.iter().for_each(|error| terminal.error(error));
+    match errors.is_empty() {
+        true => (documents, Ok(())),
+        false => (documents, Err(CliError::Reported(Exit::Usage))),
     }
-    (documents, exit)
 }
 
 fn is_stdin(path: &Path) -> bool {
@@ -139,21 +146,15 @@ fn is_stdin(path: &Path) -> bool {
 
 fn read(path: &Path) -> Result<String, String> {
     let mut bytes = Vec::new();
-    if is_stdin(path) {
-        std::io::stdin()
-            .lock()
-            .read_to_end(&mut bytes)
-            .map_err(|e| e.to_string())?;
-    } else {
-        bytes = std::fs::read(path).map_err(|e| e.to_string())?;
-    }
+    let read = match is_stdin(path) {
+        true => std::io::stdin().read_to_end(&mut bytes),
+        false => File::open(path).and_then(|mut file| file.read_to_end(&mut bytes)),
+    };
+    read.map_err(|e| e.to_string())?;
     String::from_utf8(bytes).map_err(|e| {
-        let line = e
-            .as_bytes()
-            .iter()
-            .take(e.utf8_error().valid_up_to())
-            .filter(|b| **b == b'\n');
-        format!("line {} is not UTF-8 text", line.count() + 1)
+        let valid = e.as_bytes().iter().take(e.utf8_error().valid_up_to());
+        let line = valid.filter(|b| **b == b'\n').count() + 1;
+        format!("line {line} is not UTF-8 text")
     })
 }
 
@@ -162,7 +163,7 @@ struct Reader<'a> {
     check: Check,
     found: Vec<Result<Document, ManifestError>>,
     /// Where each object was first seen.
-    seen: BTreeMap<Key, (String, u64)>,
+    seen: BTreeMap<Key, String>,
 }
 
 impl<'a> Reader<'a> {
@@ -181,21 +182,20 @@ impl<'a> Reader<'a> {
             match Node::parse(&part, first_line) {
                 Ok(node) if node.is_null() => {}
                 Ok(node) => self.add(file, node),
-                Err(e) => self.fail(file, Some(e.line), "", "", e.message),
+                Err(e) => self.fail(file, Some(e.line), e.message),
             }
         }
         if self.found.len() == before {
-            self.fail(file, None, "", "", "there is no object in it".to_owned());
+            self.fail(file, None, "there is no object in it".to_owned());
         }
     }
 
-    fn fail(&mut self, file: &str, line: Option<u64>, object: &str, field: &str, message: String) {
+    fn fail(&mut self, file: &str, line: Option<u64>, message: String) {
         self.found.push(Err(ManifestError {
             file: file.to_owned(),
             line,
-            object: object.to_owned(),
-            field: field.to_owned(),
             message,
+            ..ManifestError::default()
         }));
     }
 
@@ -206,49 +206,32 @@ impl<'a> Reader<'a> {
             }
             return;
         }
-        let fail_at = |this: &mut Self, e: FieldError| {
-            let line = node.line_of(&e.field);
-            this.fail(
-                file,
-                Some(line),
-                &label(&node, this.namespace),
-                &e.field,
-                e.message,
-            );
-        };
         let object = match self.identify(&node) {
             Ok(object) => object,
             Err(errors) => {
-                for e in errors {
-                    fail_at(self, e);
-                }
-                return;
+                let label = label(&node, self.namespace);
+                let at = |e| ManifestError::at(file, &node, label.clone(), e);
+                return self.found.extend(errors.iter().map(at).map(Err));
             }
         };
-        let key = object.key();
-        if let Some((other, line)) = self.seen.get(&key) {
+        let errors = if let Some(first) = self.seen.get(&object.key()) {
             let message =
-                format!("the same object stands at {other}:{line} already; remove one of the two");
-            let at = node.line_of("metadata.name");
-            self.fail(file, Some(at), &key.to_string(), "metadata.name", message);
-            return;
-        }
-        self.seen
-            .insert(key, (file.to_owned(), node.line_of("metadata.name")));
-        let document = Document {
-            object,
-            file: file.to_owned(),
-            node,
+                format!("the same object stands at {first} already; remove one of the two");
+            vec![FieldError::new("metadata.name", message)]
+        } else {
+            let place = format!("{file}:{}", node.line_of("metadata.name"));
+            self.seen.insert(object.key(), place);
+            match self.check {
+                Check::Identity => identity_errors(&object),
+                Check::Creation => creation_errors(&object),
+            }
         };
-        let errors = match self.check {
-            Check::Identity => identity_errors(&document.object),
-            Check::Creation => creation_errors(&document.object),
-        };
+        let file = file.to_owned();
+        let document = Document { object, file, node };
+        let failures = errors.iter().map(|e| Err(document.error(e)));
+        self.found.extend(failures);
         if errors.is_empty() {
             self.found.push(Ok(document));
-        } else {
-            self.found
-                .extend(errors.iter().map(|e| Err(document.error(e))));
         }
     }
 
@@ -264,7 +247,8 @@ impl<'a> Reader<'a> {
         if !errors.is_empty() {
             return Err(errors);
         }
-        let value = without_nulls(node.to_value());
+        let mut value = node.to_value();
+        remove_nulls(&mut value);
         let mut object =
             Object::from_value(value).map_err(|e| one(FieldError::new("metadata", e.reason)))?;
         if kind.namespaced() && object.metadata.namespace.is_empty() {
@@ -287,7 +271,7 @@ fn creation_errors(object: &Object) -> Vec<FieldError> {
 fn list_items(node: &Node) -> Option<&[Node]> {
     let kind = node.get("kind")?.text()?;
     let item = kind.strip_suffix("List")?;
-    if !item.is_empty() && !Kind::OFFERED.iter().any(|k| k.name() == item) {
+    if !item.is_empty() && offered(item).is_none() {
         return None;
     }
     match &node.get("items")?.tree {
@@ -297,22 +281,11 @@ fn list_items(node: &Node) -> Option<&[Node]> {
 }
 
 /// A field without a value is a field that is absent, except in what is opaque.
-fn without_nulls(value: Value) -> Value {
-    match value {
-        Value::Object(map) => Value::Object(
-            map.into_iter()
-                .filter(|(_, v)| !v.is_null())
-                .map(|(k, v)| {
-                    let v = if k == "parameters" {
-                        v
-                    } else {
-                        without_nulls(v)
-                    };
-                    (k, v)
-                })
-                .collect(),
-        ),
-        other => other,
+fn remove_nulls(value: &mut Value) {
+    if let Value::Object(fields) = value {
+        fields.retain(|_, value| !value.is_null());
+        let inner = fields.iter_mut().filter(|(name, _)| *name != "parameters");
+        inner.for_each(|(_, value)| remove_nulls(value));
     }
 }
 
@@ -322,11 +295,8 @@ fn without_nulls(value: Value) -> Value {
 /// quotes and block text, so that lines decide alone.
 pub(super) fn split(text: &str) -> Vec<(u64, String)> {
     let mut documents = vec![(1, String::new())];
-    for (number, line) in (1..).zip(
-        text.strip_prefix('\u{feff}')
-            .unwrap_or(text)
-            .split_inclusive('\n'),
-    ) {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    for (number, line) in (1..).zip(text.split_inclusive('\n')) {
         let is_marker = |marker| {
             line.strip_prefix(marker)
                 .is_some_and(|rest| rest.is_empty() || rest.starts_with(char::is_whitespace))

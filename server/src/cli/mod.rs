@@ -86,10 +86,11 @@ use crate::kubernetes::{
 };
 use crate::ledger::Location;
 use crate::serve::ServeOptions;
-use args::{Cli, Command, DeleteArgs};
-use client::{Client, MeantServer};
+#[cfg(feature = "kube")]
+use args::Driver;
+use args::{Cli, Command, ImportFrom};
+use client::MeantServer;
 use exit::CliError;
-use manifest::Check;
 use output::Terminal;
 use reserve::Purpose;
 use target::Meant;
@@ -128,27 +129,23 @@ pub fn main() -> ExitCode {
         Err(e) => Err(CliError::Output(e)),
     };
     match result {
-        Ok(()) => Exit::Ok.into(),
+        Ok(()) => ExitCode::SUCCESS,
         // The reader has seen enough, as in `ipledger get claims | head`.
         Err(CliError::Output(e)) if only_prints && e.kind() == std::io::ErrorKind::BrokenPipe => {
-            Exit::Ok.into()
+            ExitCode::SUCCESS
         }
         Err(error) => {
             terminal.error(&error);
-            error.exit().into()
+            ExitCode::from(error.exit() as u8)
         }
     }
 }
 
 fn start_log() {
     let wanted = std::env::var(LOG_ENV).unwrap_or_default();
-    let filter = match wanted.as_str() {
-        "" => Ok(EnvFilter::new("warn")),
-        text => EnvFilter::try_new(text),
-    };
-    let (filter, wrong) = match filter {
-        Ok(filter) => (filter, None),
-        Err(e) => (EnvFilter::new("warn"), Some(e)),
+    let (filter, wrong) = match EnvFilter::try_new(&wanted) {
+        Ok(filter) if !wanted.is_empty() => (filter, None),
+        other => (EnvFilter::new("warn"), other.err()),
     };
     tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -164,17 +161,17 @@ fn start_log() {
 
 async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
     let given = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let server = cli.server.or_else(|| given(SERVER_ENV));
-    let kubeconfig = cli
-        .kubeconfig
-        .or_else(|| given(KUBECONFIG_ENV).map(Into::into));
-    let server = MeantServer::of(server, kubeconfig, cli.context);
+    let server = MeantServer {
+        kubeconfig: cli
+            .kubeconfig
+            .or_else(|| given(KUBECONFIG_ENV).map(Into::into)),
+        context: cli.context,
+        server: cli.server.or_else(|| given(SERVER_ENV)),
+    };
+    let server = server.or_known();
     let client = || server.client();
-    #[cfg(feature = "kube")]
-    let given_namespace = cli.namespace.clone();
-    let namespace = cli.namespace.or_else(|| server.namespace());
-    let namespace = namespace.unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
-    let namespace = namespace.as_str();
+    let namespace = cli.namespace.clone().or_else(|| server.namespace());
+    let namespace = namespace.as_deref().unwrap_or(DEFAULT_NAMESPACE);
     if namespace.is_empty() {
         return Err(CliError::Usage(
             "the namespace is empty; write its name after -n, or leave -n out for `default`"
@@ -189,14 +186,16 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
                 Location::File(file) => format!("{}.access", file.display()).into(),
                 Location::Etcd(_) => DEFAULT_ACCESS.into(),
             };
+            let oidc = args.oidc_issuer.zip(args.oidc_client_id);
+            let oidc = oidc.map(|(issuer, audience)| OidcOptions {
+                issuer,
+                audience,
+                claim: args.oidc_claim,
+            });
             let access = (!args.insecure_dev).then(|| AccessOptions {
                 folder: args.access.unwrap_or_else(beside),
                 hosts: args.host,
-                oidc: args.oidc_issuer.zip(args.oidc_client_id).map(|(issuer, audience)| OidcOptions {
-                    issuer,
-                    audience,
-                    claim: args.oidc_claim,
-                }),
+                oidc,
             });
             let options = ServeOptions {
                 access,
@@ -217,32 +216,21 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
             controller::run(&[BINDING_CORE], args, settings, terminal).await
         }
         #[cfg(feature = "kube")]
-        Command::Driver {
-            which: args::Driver::Range(args),
-        } => {
-            controller::run(&[RANGE_DRIVER], args, Settings::default(), terminal).await
-        }
-        #[cfg(feature = "kube")]
-        Command::Driver {
-            which: args::Driver::Association(args),
-        } => {
-            let settings = Settings {
-                pin: args.pin,
-                metallb: args.metallb_namespace,
-                ..Settings::default()
-            };
-            let components = [ASSOCIATION, METALLB_POOL];
-            controller::run(&components, args.controller, settings, terminal).await
-        }
-        #[cfg(feature = "kube")]
-        Command::Driver {
-            which: args::Driver::Provider(which),
-        } => provider::run(*which, terminal).await,
-        #[cfg(feature = "aws")]
-        Command::Import {
-            from: Some(args::ImportFrom::Aws(args)),
-            ..
-        } => import::aws::run(*args, terminal).await,
+        Command::Driver { which } => match which {
+            Driver::Range(args) => {
+                controller::run(&[RANGE_DRIVER], args, Settings::default(), terminal).await
+            }
+            Driver::Association(args) => {
+                let settings = Settings {
+                    pin: args.pin,
+                    metallb: args.metallb_namespace,
+                    ..Settings::default()
+                };
+                let components = [ASSOCIATION, METALLB_POOL];
+                controller::run(&components, args.controller, settings, terminal).await
+            }
+            Driver::Provider(which) => provider::run(*which, terminal).await,
+        },
         #[cfg(feature = "kube")]
         Command::Collector(args) => {
             let settings = Settings {
@@ -261,37 +249,14 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
         Command::User(command) => user::run(&client()?, command, terminal).await,
         Command::Ipam(command) => ipam::run(&client()?, command, terminal).await,
         Command::Gc(args) => gc::run(&client()?, args, terminal).await,
-        Command::Get(args) if args.all_namespaces && !args.names.is_empty() => {
-            let message = "names are looked for in one namespace; leave out --all-namespaces, or the names";
-            Err(CliError::Usage(message.to_owned()))
-        }
-        Command::Get(args) => {
-            let request = get::Request {
-                target: target::target(&args.kind, &args.names, namespace)?,
-                namespace: (!args.all_namespaces).then(|| namespace.to_owned()),
-                labels: args.selector,
-                format: args.output,
-                watch: args.watch,
-            };
-            get::run(&client()?, request, terminal).await
-        }
-        Command::Apply(args) => {
-            apply::run(
-                &client()?,
-                &args.filename,
-                namespace,
-                args.dry_run,
-                terminal,
-            )
-            .await
-        }
+        Command::Get(args) => get::run(&client()?, args, namespace, terminal).await,
+        Command::Apply(args) => apply::run(&client()?, &args, namespace, terminal).await,
         Command::Describe(args) => {
-            let target = target::target(&args.kind, &args.names, namespace)?;
-            let keys = target::some("describe", target)?;
+            let keys = target::some("describe", &args.kind, &args.names, namespace)?;
             describe::run(&client()?, &keys, terminal).await
         }
         Command::Wait(args) => {
-            let keys = target::some("wait", target::target(&args.kind, &args.names, namespace)?)?;
+            let keys = target::some("wait", &args.kind, &args.names, namespace)?;
             wait::run(&client()?, &keys, &args.until, args.timeout, terminal).await
         }
         Command::Edit(args) => {
@@ -299,8 +264,8 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
             edit::run(&client()?, &key, terminal).await
         }
         Command::Create { .. } => Err(CliError::Usage(
-            "there is no `create`; to create a class, use `ipledger apply -f FILE`; to create a claim, use \
-             `ipledger claim NAME`"
+            "there is no `create`; to create a class, use `ipledger apply -f FILE`; \
+             to create a claim, use `ipledger claim NAME`"
                 .to_owned(),
         )),
         Command::Claim(args) => {
@@ -334,59 +299,34 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
                 )),
             }
         }
-        Command::Delete(args) => delete_command(args, namespace, &client()?, terminal).await,
+        Command::Delete(args) => delete::run(&client()?, args, namespace, terminal).await,
         Command::Backup { db, to } => backup::back_up(&db, &to, terminal).await,
         Command::Restore { from, to } => backup::recover(&from, &to, terminal).await,
-        Command::Import { from: Some(args::ImportFrom::Inventory(from)), .. } => {
-            let (source, args) = from.parts();
-            inventory::run(&client()?, source, args, namespace, terminal).await
-        }
-        Command::Export { form: Some(form), .. } => export::in_form(&client()?, form, namespace, terminal).await,
-        Command::Export { db, store, output, .. } => {
-            let source = match store.location()?.or(db.map(Location::File)) {
-                Some(ledger) => export::Source::Ledger(ledger),
-                None => export::Source::Server(client()?),
-            };
-            export::run(source, output.as_deref(), terminal).await
-        }
-        #[cfg(feature = "kube")]
-        Command::Import {
-            from:
-                Some(args::ImportFrom::Services {
-                    class, pin,
-                    dry_run,
-                    cluster,
-                }),
-            ..
-        } => {
-            let request = import::services::Request {
-                namespace: given_namespace,
-                class, pin,
-                dry_run,
-            };
-            import::services::run(cluster.into(), &request, terminal).await
-        }
-        Command::Import {
-            file,
+        Command::Export {
+            form,
             db,
             store,
-            dry_run,
-            accept_changes,
-            ..
-        } => {
-            // The arguments ask for it.
-            let file = file.unwrap_or_default();
-            let to = store.location()?.or(db.map(Location::File));
-            let to =
-                to.ok_or_else(|| CliError::Usage("where to? write --db or --store".to_owned()))?;
-            let request = import::Request {
-                file: &file,
-                to: &to,
-                dry_run,
-                accept_changes,
-            };
-            import::run(request, terminal).await
-        }
+            output,
+        } => match form {
+            Some(form) => export::in_form(&client()?, form, namespace, terminal).await,
+            None => {
+                let ledger = store.location()?.or(db.map(Location::File));
+                export::run(&server, ledger, output.as_deref(), terminal).await
+            }
+        },
+        Command::Import(args) => match args.from {
+            None => import::run(args, terminal).await,
+            Some(ImportFrom::Inventory(from)) => {
+                let (source, args) = from.parts();
+                inventory::run(&client()?, source, args, namespace, terminal).await
+            }
+            #[cfg(feature = "kube")]
+            Some(ImportFrom::Services(args)) => {
+                import::services::run(args, cli.namespace, terminal).await
+            }
+            #[cfg(feature = "aws")]
+            Some(ImportFrom::Aws(args)) => import::aws::run(*args, terminal).await,
+        },
         Command::Bench { what } => bench::run(what, namespace, terminal).await,
         Command::Hammer(args) => hammer::run(args, terminal).await,
         Command::Completions { shell } => manual::completions(shell, terminal),
@@ -394,30 +334,6 @@ async fn run(cli: Cli, terminal: &mut Terminal) -> Result<(), CliError> {
         Command::Crds => crds::run(terminal),
         Command::Policies => crds::policies(terminal),
         Command::Version => terminal.line(&format!("ipledger {}", env!("CARGO_PKG_VERSION"))),
-    }
-}
-
-async fn delete_command(
-    args: DeleteArgs,
-    namespace: &str,
-    client: &Client,
-    terminal: &mut Terminal,
-) -> Result<(), CliError> {
-    let wait = args.wait.then(|| Duration::from_secs(args.timeout));
-    let mut keys = match &args.kind {
-        Some(kind) => target::some("delete", target::target(kind, &args.names, namespace)?)?,
-        None => Vec::new(),
-    };
-    let (documents, exit) = manifest::usable(&args.filename, namespace, Check::Identity, terminal);
-    keys.extend(documents.iter().map(|document| document.object.key()));
-    if args.kind.is_none() {
-        // What is written last leans on what is written first.
-        keys.reverse();
-    }
-    let deleted = delete::run(client, &keys, wait, terminal).await;
-    match exit {
-        Exit::Ok => deleted,
-        exit => Err(CliError::Reported(exit)),
     }
 }
 

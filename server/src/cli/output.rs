@@ -101,8 +101,8 @@ impl Terminal {
     pub(crate) fn report(&mut self, key: &Key, outcome: &str) {
         let object = key_name(key);
         let result = if self.json {
-            let line = json!({"object": object, "outcome": outcome}).to_string();
-            self.print(&format!("{}\n", safe_json(&line)))
+            let line = json!({"object": object, "outcome": outcome});
+            self.print(&to_json_line(&line))
         } else {
             self.line(&format!("{object} {outcome}"))
         };
@@ -193,12 +193,7 @@ pub(crate) fn safe(text: &str) -> Cow<'_, str> {
     if !text.contains(steers) {
         return Cow::Borrowed(text);
     }
-    let replace = |c: char| match c {
-        '\n' | '\r' | '\t' => ' ',
-        c if steers(c) => '?',
-        c => c,
-    };
-    Cow::Owned(text.chars().map(replace).collect())
+    Cow::Owned(text.replace(['\n', '\r', '\t'], " ").replace(steers, "?"))
 }
 
 /// Whether a character can steer a terminal or turn the direction of writing.
@@ -244,20 +239,12 @@ pub(crate) fn printed(object: &Object) -> Value {
 /// becomes `?`.
 pub(crate) fn to_yaml(value: &Value) -> String {
     let text = serde_saphyr::to_string(value).unwrap_or_default();
-    text.chars()
-        .map(|c| {
-            if !matches!(c, '\n' | '\t') && steers(c) {
-                '?'
-            } else {
-                c
-            }
-        })
-        .collect()
+    text.replace(|c| !matches!(c, '\n' | '\t') && steers(c), "?")
 }
 
 /// Several objects as one, in the form of the API.
-pub(crate) fn list_value(items: &[Object]) -> Value {
-    let items: Vec<Value> = items.iter().map(printed).collect();
+pub(crate) fn list_value<'a>(items: impl Iterator<Item = &'a Object>) -> Value {
+    let items: Vec<Value> = items.map(printed).collect();
     json!({"apiVersion": "v1", "kind": "List", "metadata": {}, "items": items})
 }
 

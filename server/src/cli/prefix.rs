@@ -9,7 +9,7 @@ use etcd_client::{
 use ipledger_store_etcd::{EtcdStore, Options};
 use uuid::Uuid;
 
-use super::exit::{CliError, Exit};
+use super::exit::CliError;
 use crate::ledger::{EtcdLocation, LedgerError, options};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -42,8 +42,8 @@ impl Prefix {
         // The errors of the store say more than those of the client.
         let store = EtcdStore::open(options.clone()).await;
         store.map_err(LedgerError::from)?.close();
-        let mut client = connect(&options).await.map_err(|e| failed(&e))?;
-        let status = client.status().await.map_err(|e| failed(&e))?;
+        let mut client = connect(&options).await.map_err(failed)?;
+        let status = client.status().await.map_err(failed)?;
         Ok(Prefix {
             location,
             version: status.version().to_owned(),
@@ -57,7 +57,7 @@ impl Prefix {
     /// The bytes of the whole database, with its history and whatever else it has.
     pub(super) async fn database_size(&self) -> Result<i64, CliError> {
         let status = self.client.clone().status().await;
-        Ok(status.map_err(|e| failed(&e))?.db_size())
+        Ok(status.map_err(failed)?.db_size())
     }
 
     /// Deletes everything that was written.
@@ -71,11 +71,10 @@ impl Prefix {
             let deleted = client.delete(root.as_str(), Some(options)).await;
             deleted.map(|_| ())
         };
-        deleted.map_err(|e| CliError::Ledger {
-            exit: Exit::Unavailable,
-            message: format!(
+        deleted.map_err(|e| {
+            CliError::unavailable(format!(
                 "what was written is left at {root}: {e}; delete it (etcdctl del --prefix)"
-            ),
+            ))
         })
     }
 
@@ -128,10 +127,6 @@ pub(super) async fn connect(options: &Options) -> Result<Client, Error> {
     Client::connect(endpoints, Some(connect)).await
 }
 
-pub(super) fn failed(error: &Error) -> CliError {
-    failure(&error.to_string())
-}
-
-pub(super) fn failure(reason: &str) -> CliError {
+pub(super) fn failed(reason: impl std::fmt::Display) -> CliError {
     CliError::unavailable(format!("the bare client of etcd: {reason}"))
 }

@@ -5,10 +5,8 @@ use serde_json::Value;
 
 use crate::api::LAST_APPLIED;
 
-/// The object without what only a server writes; a manifest made from a server's answer has it.
-pub(super) fn without_server_fields(object: &Object) -> Object {
-    let mut object = object.clone();
-    object.fields.remove("status");
+/// The object as a writer gives it; the rest of its metadata is given by the store.
+pub(super) fn given(mut object: Object) -> Object {
     object.metadata = ObjectMeta {
         uid: String::new(),
         resource_version: None,
@@ -17,6 +15,13 @@ pub(super) fn without_server_fields(object: &Object) -> Object {
         deletion_timestamp: None,
         ..object.metadata
     };
+    object
+}
+
+/// The object without what only a server writes; a manifest made from a server's answer has it.
+pub(super) fn without_server_fields(object: &Object) -> Object {
+    let mut object = given(object.clone());
+    object.fields.remove("status");
     for field in ["managedFields", "selfLink", "deletionGracePeriodSeconds"] {
         object.metadata.extra.remove(field);
     }

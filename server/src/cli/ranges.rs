@@ -28,7 +28,7 @@ impl Listed {
             if class.spec.provisioner != range::NAME || class.metadata.is_deleting() {
                 continue;
             }
-            let Ok(parameters) = range::Parameters::parse(class.spec.parameters.as_ref()) else {
+            let Some(parameters) = parameters(&class) else {
                 listed.unreadable.push(class);
                 continue;
             };
@@ -78,9 +78,13 @@ pub(super) async fn addresses_around(
 
 /// What a class of the range driver hands out.
 pub(super) fn usable(class: &IPAddressClass) -> Option<RangeSet> {
-    let parameters = range::Parameters::parse(class.spec.parameters.as_ref());
-    let of_range = class.spec.provisioner == range::NAME;
-    parameters.ok().filter(|_| of_range).map(|p| p.usable)
+    Some(parameters(class)?.usable)
+}
+
+/// Those of a class of the range driver, if they can be read.
+pub(super) fn parameters(class: &IPAddressClass) -> Option<range::Parameters> {
+    let parameters = range::Parameters::parse(class.spec.parameters.as_ref()).ok();
+    parameters.filter(|_| class.spec.provisioner == range::NAME)
 }
 
 /// All classes.
@@ -111,36 +115,27 @@ pub(super) async fn class_with(client: &Client, ip: Ip) -> Result<IPAddressClass
     let classes = some_classes(client).await?;
     let known = known(&classes, None);
     let listed = Listed::find(ip, classes);
-    let unreadable = unreadable(&listed.unreadable);
     // What a class leaves out is often just what is worth recording, such as a router.
-    let mut candidates = if listed.usable.is_empty() {
-        listed.excluded
-    } else {
-        listed.usable
+    let candidates = match listed.usable.is_empty() {
+        true => listed.excluded,
+        false => listed.usable,
     };
-    if candidates.len() > 1
-        && let Some(at) = candidates.iter().position(IPAddressClass::is_default)
-    {
-        candidates = vec![candidates.swap_remove(at)];
-    }
-    match (candidates.pop(), candidates.is_empty()) {
-        (Some(class), true) => Ok(class),
-        (None, _) if unreadable.is_some() => Err(CliError::Usage(format!(
-            "{ip} is in the ranges of no class that can be read; {}",
-            unreadable.unwrap_or_default()
-        ))),
-        (None, _) => Err(CliError::Usage(format!(
+    let default = candidates.iter().find(|class| class.is_default());
+    let message = match (candidates.as_slice(), default) {
+        ([class], _) | (_, Some(class)) => return Ok(class.clone()),
+        ([], _) if let Some(unreadable) = unreadable(&listed.unreadable) => {
+            format!("{ip} is in the ranges of no class that can be read; {unreadable}")
+        }
+        ([], _) => format!(
             "{ip} is in the ranges of no class; add it to one with `ipledger edit class NAME`, or name one with \
              --class ({known})"
-        ))),
-        (Some(last), false) => {
-            candidates.push(last);
-            Err(CliError::Usage(format!(
-                "{ip} is in the ranges of several classes; name one with --class ({})",
-                self::known(&candidates, None)
-            )))
-        }
-    }
+        ),
+        (several, _) => format!(
+            "{ip} is in the ranges of several classes; name one with --class ({})",
+            self::known(several, None)
+        ),
+    };
+    Err(CliError::Usage(message))
 }
 
 /// The class of claims that name none.
@@ -148,27 +143,25 @@ pub(super) async fn class_with(client: &Client, ip: Ip) -> Result<IPAddressClass
 /// # Errors
 /// `Usage`: none or several classes are the default. `Missing`: there is no class.
 pub(super) async fn default_class(client: &Client) -> Result<IPAddressClass, CliError> {
-    let classes = some_classes(client).await?;
+    let mut classes = some_classes(client).await?;
     let known = known(&classes, None);
-    let mut defaults: Vec<IPAddressClass> =
-        classes.into_iter().filter(|c| c.is_default()).collect();
-    match (defaults.pop(), defaults.first()) {
-        (Some(class), None) => Ok(class),
-        (None, _) => Err(CliError::Usage(format!(
-            "no class is the default; name one with --class ({known})"
-        ))),
-        (Some(last), Some(first)) => {
-            let names = defaults.iter().chain([&last]);
-            let names: Vec<&str> = names.map(|class| class.metadata.name.as_str()).collect();
-            Err(CliError::Usage(format!(
-                "several classes are the default: {}; name one with --class, or run `ipledger edit class {}` and \
-                 remove its annotation {}",
-                names.join(", "),
-                first.metadata.name,
-                names::DEFAULT_CLASS
-            )))
-        }
-    }
+    classes.retain(IPAddressClass::is_default);
+    let message = match classes.as_slice() {
+        [class] => return Ok(class.clone()),
+        [] => format!("no class is the default; name one with --class ({known})"),
+        [first, ..] => format!(
+            "several classes are the default: {}; name one with --class, or run `ipledger edit class {}` and \
+             remove its annotation {}",
+            names_of(&classes).join(", "),
+            first.metadata.name,
+            names::DEFAULT_CLASS
+        ),
+    };
+    Err(CliError::Usage(message))
+}
+
+pub(super) fn names_of(classes: &[IPAddressClass]) -> Vec<&str> {
+    classes.iter().map(|c| c.metadata.name.as_str()).collect()
 }
 
 /// All classes, of which there has to be one.
@@ -187,7 +180,7 @@ const CREATE: &str = "create one with `ipledger apply -f FILE`; docs/first-hour.
 
 /// Which classes there are to choose from.
 pub(super) fn known(classes: &[IPAddressClass], meant: Option<&str>) -> String {
-    let names: Vec<&str> = classes.iter().map(|c| c.metadata.name.as_str()).collect();
+    let names = names_of(classes);
     match meant.and_then(|word| nearest(word, names.iter().copied())) {
         Some(nearest) => format!("did you mean `{nearest}`?"),
         None => match names.as_slice() {

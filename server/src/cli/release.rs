@@ -14,8 +14,8 @@ use ipledger_drivers::kit::still_used;
 use ipledger_drivers::range::{self, Rest};
 use tokio::time::{Instant, sleep};
 
-use super::apply::RACES;
-use super::client::{Client, Deleted};
+use super::apply::{POLL, RACES};
+use super::client::Client;
 use super::delete::{gone, waiting_for};
 use super::exit::{CliError, Failures, about};
 use super::holder::{Holder, let_go, standing, way_out, word};
@@ -24,8 +24,6 @@ use super::ranges::{self, Listed};
 use super::target::Meant;
 use super::who::no_claim;
 use crate::tables::explained::workload;
-
-const POLL: Duration = Duration::from_millis(50);
 
 /// What somebody wants to release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,8 +131,8 @@ impl Release<'_> {
         };
         let only = Preconditions::of_uid(&claim.metadata.uid);
         let marked = match self.client.delete(key, &only).await {
-            Ok(Deleted::Gone) => return Ok(true),
-            Ok(Deleted::Marked(marked)) => marked,
+            Ok(None) => return Ok(true),
+            Ok(Some(marked)) => marked,
             Err(e) if e.code() == 404 => return Ok(true),
             Err(e) => return Err(about(key, e)),
         };
@@ -179,17 +177,13 @@ impl Release<'_> {
             let step = plan(&address, &holder, asked, class.as_ref(), now);
             let deletes = matches!(step, Step::Delete(_)) || address.metadata.is_deleting();
             let (written, text) = match step {
-                Step::Write(next, text) => {
-                    let written = self.client.replace_as(&next).await;
-                    (written.map(|_| ()), text)
-                }
+                Step::Write(next, text) => (self.client.replace_as(&next).await.map(drop), text),
                 Step::Delete(text) => {
                     let only = Preconditions {
                         uid: Some(address.metadata.uid.clone()),
                         revision: address.metadata.resource_version,
                     };
-                    let deleted = self.client.delete(&key, &only).await;
-                    (deleted.map(|_| ()), text)
+                    (self.client.delete(&key, &only).await.map(drop), text)
                 }
                 Step::Done(text) => break text,
                 Step::Refuse(text) => return Err(CliError::Taken(text)),
@@ -349,17 +343,12 @@ fn left_to_an_admin(address: &IPAddress) -> String {
     let ip = &address.spec.address;
     let free =
         format!("is given back; `ipledger release {ip}` by an admin makes it free for others");
-    match address
-        .spec
-        .claim_ref
-        .as_ref()
-        .filter(|_| address.is_reserved())
-    {
-        Some(claim) => format!(
+    match &address.spec.claim_ref {
+        Some(claim) if address.is_reserved() => format!(
             "{free}. The next claim of this name gets it only after `ipledger reserve {ip} --for {}`",
             word(&claim.key())
         ),
-        None => free,
+        _ => free,
     }
 }
 

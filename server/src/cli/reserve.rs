@@ -69,9 +69,15 @@ pub(super) async fn run(
     loop {
         let written = match client.find_as::<IPAddressSpec>(&key).await? {
             None => {
-                let class = class_for(client, ip, class).await?;
+                let class = match class {
+                    Some(name) => ranges::class(client, name).await?,
+                    None => ranges::class_with(client, ip).await?,
+                };
                 takes_new_address(&class, ip).map_err(CliError::Usage)?;
-                client.create_as(&new(ip, &class, purpose)).await
+                let mut address = record(ip, &class.metadata.name);
+                address.spec.reclaim_policy = class.spec.reclaim_policy;
+                reserve(&mut address, purpose);
+                client.create_as(&address).await
             }
             Some(address) => {
                 if let Some(class) = class.filter(|class| *class != address.spec.class_name) {
@@ -164,10 +170,8 @@ async fn waiting_for(client: &Client, ip: Ip) -> Result<Option<(Key, String)>, C
 
 /// Refuses a plain record in the class of a provider, which would not know of it and could hand the IP out again.
 pub(super) fn takes_new_address(class: &IPAddressClass, ip: Ip) -> Result<(), String> {
-    match provider::ALL
-        .map(|driver| driver.name)
-        .contains(&class.spec.provisioner.as_str())
-    {
+    let providers = provider::ALL.map(|driver| driver.name);
+    match providers.contains(&class.spec.provisioner.as_str()) {
         true => Err(format!(
             "class {} has only addresses that its provider holds; reserve {ip} there, and adopt it with `ipledger import aws` or spec.source.providerRef.id",
             class.metadata.name
@@ -176,12 +180,11 @@ pub(super) fn takes_new_address(class: &IPAddressClass, ip: Ip) -> Result<(), St
     }
 }
 
-fn new(ip: Ip, class: &IPAddressClass, purpose: &Purpose) -> IPAddress {
+/// A new object for an address of this class.
+pub(super) fn record(ip: Ip, class: &str) -> IPAddress {
     let mut address = IPAddress::named("", &ip.object_name());
     address.spec.address = ip.to_string();
-    address.spec.class_name = class.metadata.name.clone();
-    address.spec.reclaim_policy = class.spec.reclaim_policy;
-    reserve(&mut address, purpose);
+    address.spec.class_name = class.to_owned();
     address
 }
 
@@ -194,12 +197,9 @@ fn taken(
     holder: &Holder,
     purpose: &Purpose,
 ) -> Result<Option<IPAddress>, CliError> {
+    let (ip, claim_ref) = (&address.spec.address, &address.spec.claim_ref);
     let mine = match purpose {
-        Purpose::Claim(claim) => address
-            .spec
-            .claim_ref
-            .as_ref()
-            .is_some_and(|r| r.key() == *claim),
+        Purpose::Claim(claim) => claim_ref.as_ref().is_some_and(|r| r.key() == *claim),
         Purpose::Outside(what) => address.spec.in_use_by == *what,
     };
     let free = matches!(holder, Holder::Nobody | Holder::Gone);
@@ -211,25 +211,19 @@ fn taken(
     let is_open = free && workload.is_none_or(|workload| matches!(purpose, Purpose::Claim(claim) if claim.namespace == workload.namespace));
     if address.metadata.is_deleting() || !(is_open || mine) {
         let now = Timestamp::from(SystemTime::now());
-        let mut text = format!(
-            "{} {}",
-            address.spec.address,
-            standing(address, holder, now)
-        );
+        let mut text = format!("{ip} {}", standing(address, holder, now));
         let way_out = match (purpose, holder) {
             // Released first, it would be on offer to everybody.
             (Purpose::Claim(claim), Holder::Claim(old)) if !address.metadata.is_deleting() => {
                 Some(format!(
-                    "to move it, run `ipledger claim {} --address {}`, then `ipledger release {}`, unless its class no longer hands it out",
+                    "to move it, run `ipledger claim {} --address {ip}`, then `ipledger release {}`, unless its class no longer hands it out",
                     word(claim),
-                    address.spec.address,
                     word(&old.key())
                 ))
             }
-            (Purpose::Outside(_), Holder::Outside) => Some(format!(
-                "`ipledger edit address {}` changes that",
-                address.spec.address
-            )),
+            (Purpose::Outside(_), Holder::Outside) => {
+                Some(format!("`ipledger edit address {ip}` changes that"))
+            }
             _ if free => None,
             _ => way_out(address, holder),
         };
@@ -262,21 +256,6 @@ pub(super) fn reserve(address: &mut IPAddress, purpose: &Purpose) {
             annotations.insert(names::RESERVED.to_owned(), "true".to_owned());
         }
     }
-}
-
-/// The class to record an address in.
-///
-/// # Errors
-/// There is no class of that name, or as [`ranges::class_with`].
-async fn class_for(
-    client: &Client,
-    ip: Ip,
-    named: Option<&str>,
-) -> Result<IPAddressClass, CliError> {
-    if let Some(name) = named {
-        return ranges::class(client, name).await;
-    }
-    ranges::class_with(client, ip).await
 }
 
 #[cfg(test)]

@@ -62,10 +62,7 @@ pub(super) async fn follow(client: &Client, terminal: &mut Terminal) -> Result<(
 /// Goes on from these routes by asking for all of them again and again.
 async fn poll(client: &Client, mut known: Table, terminal: &mut Terminal) -> Result<(), CliError> {
     loop {
-        match client
-            .look::<UsageReport>(&["ipam", "v1", "usage"], &[])
-            .await
-        {
+        match client.report::<UsageReport>("usage", &[]).await {
             Ok(usage) => {
                 let now = usage.blocks.into_iter().map(|b| (b.cidr, b.node)).collect();
                 print(changes(&known, &now), terminal)?;
@@ -84,18 +81,14 @@ fn print(changes: Vec<String>, terminal: &mut Terminal) -> Result<(), CliError> 
 
 /// What goes comes first, because a range may have moved.
 fn changes(before: &Table, after: &Table) -> Vec<String> {
-    let missing_in = |verb, from: &Table, other: &Table| {
-        let all = from
+    let mut lines = Vec::new();
+    for (verb, from, other) in [("del", before, after), ("add", after, before)] {
+        let missing = from
             .iter()
-            .filter(|(cidr, node)| other.get(*cidr) != Some(*node));
-        all.map(|(cidr, node)| format!("{verb} {cidr} {node}"))
-            .collect::<Vec<_>>()
-    };
-    [
-        missing_in("del", before, after),
-        missing_in("add", after, before),
-    ]
-    .concat()
+            .filter(|(to, node)| other.get(*to) != Some(*node));
+        lines.extend(missing.map(|(cidr, node)| format!("{verb} {cidr} {node}")));
+    }
+    lines
 }
 
 /// The routes that each object stands for.
@@ -112,12 +105,8 @@ impl Known {
                 news.extend(known.map(|key| (key.clone(), Vec::new())));
                 news.extend(objects.iter().map(|object| (object.key(), routes(object))));
             }
-            Seen::Applied(object) => {
-                news.insert(object.key(), routes(&object));
-            }
-            Seen::Deleted(object) => {
-                news.insert(object.key(), Vec::new());
-            }
+            Seen::Applied(object) => news.extend([(object.key(), routes(&object))]),
+            Seen::Deleted(object) => news.extend([(object.key(), Vec::new())]),
         }
         news.retain(|key, now| self.0.get(key).map_or(&[][..], Vec::as_slice) != now.as_slice());
         // Most changes of a node are about single addresses.
@@ -125,12 +114,8 @@ impl Known {
             return Vec::new();
         }
         let before = self.table();
-        for (key, now) in news {
-            match now.is_empty() {
-                true => self.0.remove(&key),
-                false => self.0.insert(key, now),
-            };
-        }
+        self.0.extend(news);
+        self.0.retain(|_, routes| !routes.is_empty());
         changes(&before, &self.table())
     }
 

@@ -1,10 +1,10 @@
 //! `ipledger serve`: starts the server, applies manifests through its own API, shows what becomes
 //! of their claims, and serves until it is told to stop.
 
-use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use ipledger_core::api::{Key, Kind};
+use ipledger_core::api::Kind;
 use sd_notify::NotifyState;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -38,10 +38,10 @@ pub(super) async fn run(
         options.ledger
     );
     // How applying ended; `None` while it goes on.
-    let applied = Cell::new(documents.is_empty().then_some(Exit::Ok));
+    let mut applied = documents.is_empty().then_some(Exit::Ok);
     let ready = server.ready();
     let front = async {
-        apply_documents(&client, &documents, &applied, terminal).await;
+        applied = Some(apply_documents(&client, &documents, terminal).await);
         if let Err(error) = present(&client, &documents, terminal).await {
             terminal.error(&error);
         }
@@ -64,7 +64,7 @@ pub(super) async fn run(
         () = signals.next() => return Err(CliError::Reported(Exit::Interrupted)),
         result = server.stop() => result?,
     }
-    match applied.get() {
+    match applied {
         Some(Exit::Ok) => Ok(()),
         Some(exit) => Err(CliError::Reported(exit)),
         None => {
@@ -95,22 +95,19 @@ pub(super) fn check(
     namespace: &str,
     terminal: &mut Terminal,
 ) -> Result<Vec<Document>, CliError> {
-    let (documents, exit) = manifest::usable(manifests, namespace, Check::Creation, terminal);
-    if exit != Exit::Ok {
-        return Err(CliError::Reported(exit));
-    }
+    let (documents, checked) = manifest::usable(manifests, namespace, Check::Creation, terminal);
+    checked?;
     manifest::note_ignored(&documents, terminal);
     Ok(documents)
 }
 
-/// Applies the documents and keeps how that ended for the end of the process.
+/// Applies the documents and returns the exit code for the end of the process.
 pub(super) async fn apply_documents(
     client: &Client,
     documents: &[Document],
-    applied: &Cell<Option<Exit>>,
     terminal: &mut Terminal,
-) {
-    let exit = match apply::apply_all(client, documents, false, terminal).await {
+) -> Exit {
+    match apply::apply_all(client, documents, false, terminal).await {
         // That nobody reads the reports is no reason not to serve.
         Ok(()) | Err(CliError::Output(_)) => Exit::Ok,
         Err(error) => {
@@ -118,12 +115,11 @@ pub(super) async fn apply_documents(
             terminal.warn(&format!(
                 "some objects of the manifests were refused (see above); the server goes on \
                  without them and ends with exit code {} when it is stopped",
-                error.exit()
+                error.exit() as u8
             ));
             error.exit()
         }
-    };
-    applied.set(Some(exit));
+    }
 }
 
 /// Shows the claims of the documents until they are settled.
@@ -133,9 +129,7 @@ async fn present(
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
     let keys = documents.iter().map(|d| d.object.key());
-    let claims: std::collections::BTreeSet<Key> = keys
-        .filter(|key| key.kind == Kind::IPAddressClaim)
-        .collect();
+    let claims = BTreeSet::from_iter(keys.filter(|key| key.kind == Kind::IPAddressClaim));
     if claims.is_empty() {
         return Ok(());
     }

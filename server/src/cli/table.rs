@@ -60,6 +60,15 @@ pub(crate) struct Row {
     pub(crate) note: String,
 }
 
+impl Row {
+    pub(crate) fn new(cells: impl IntoIterator<Item: Into<Cell>>, note: &str) -> Row {
+        Row {
+            cells: cells.into_iter().map(Into::into).collect(),
+            note: note.to_owned(),
+        }
+    }
+}
+
 /// A table.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Table<'a> {
@@ -105,14 +114,24 @@ pub(crate) fn plain<R: IntoIterator<Item: Into<Cell>>>(
     columns: &[&str],
     rows: impl IntoIterator<Item = R>,
 ) -> String {
-    let row = |cells: R| Row {
-        cells: cells.into_iter().map(Into::into).collect(),
-        note: String::new(),
-    };
+    noted(
+        columns,
+        "",
+        rows.into_iter().map(|cells| Row::new(cells, "")),
+    )
+}
+
+/// A table without colours, as text; `note` is the name of the column of notes.
+pub(crate) fn noted(
+    columns: &[&str],
+    note: &'static str,
+    rows: impl IntoIterator<Item = Row>,
+) -> String {
     let table = Table {
         columns: columns.to_vec(),
-        rows: rows.into_iter().map(row).collect(),
-        ..Table::default()
+        spare: None,
+        note,
+        rows: rows.into_iter().collect(),
     };
     table.render(false)
 }
@@ -165,11 +184,8 @@ impl Layout {
 
     /// Where notes start.
     fn note_at(&self) -> usize {
-        let shown = self
-            .widths
-            .iter()
-            .enumerate()
-            .filter(|(n, _)| Some(*n) != self.hidden);
+        let widths = self.widths.iter().enumerate();
+        let shown = widths.filter(|(n, _)| Some(*n) != self.hidden);
         shown.map(|(_, width)| width + GAP.len()).sum()
     }
 
@@ -197,16 +213,12 @@ impl Layout {
 
 fn painted(cell: &Cell, colour: bool) -> String {
     let code = match cell.tone {
-        Tone::Good => "32",
-        Tone::Waiting => "33",
-        Tone::Bad => "31",
-        Tone::Plain => "",
+        Tone::Good if colour => "32",
+        Tone::Waiting if colour => "33",
+        Tone::Bad if colour => "31",
+        _ => return cell.text.clone(),
     };
-    if colour && !code.is_empty() {
-        format!("\x1b[{code}m{}\x1b[0m", cell.text)
-    } else {
-        cell.text.clone()
-    }
+    format!("\x1b[{code}m{}\x1b[0m", cell.text)
 }
 
 /// Cuts text at spaces into lines of at most this many characters; a longer word stays whole.

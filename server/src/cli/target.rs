@@ -1,7 +1,7 @@
 //! Which objects a command line means.
 
 use ipledger_core::api::{Key, Kind};
-use ipledger_core::net::Ip;
+use ipledger_core::net::{AddressError, Ip};
 use ipledger_core::store::rules::{check_name, check_namespace};
 
 use super::exit::CliError;
@@ -45,45 +45,47 @@ pub(super) fn target(kind: &str, names: &[String], namespace: &str) -> Result<Ta
         }
         return Ok(Target::All(kind));
     }
-    let keys: Result<Vec<Key>, CliError> = names
-        .iter()
-        .map(|name| key(kind, name, namespace))
-        .collect();
-    keys.map(Target::These)
+    let keys = names.iter().map(|name| key(kind, name, namespace));
+    keys.collect::<Result<_, _>>().map(Target::These)
 }
 
 /// Reads the one object that a command works on.
 ///
 /// # Errors
-/// `Usage`: as for [`target`], or none or several are named.
+/// `Usage`: as for [`some`], or several are named.
 pub(super) fn one(
     command: &str,
     kind: &str,
     name: Option<String>,
     namespace: &str,
 ) -> Result<Key, CliError> {
-    let names: Vec<String> = name.into_iter().collect();
-    let mut keys = some(command, target(kind, &names, namespace)?)?;
-    match (keys.pop(), keys.is_empty()) {
-        (Some(key), true) => Ok(key),
-        _ => Err(CliError::Usage(format!(
-            "`ipledger {command}` takes one object"
-        ))),
-    }
+    let mut keys = some(command, kind, name.as_slice(), namespace)?;
+    let only = keys.pop().filter(|_| keys.is_empty());
+    only.ok_or_else(|| CliError::Usage(format!("`ipledger {command}` takes one object")))
 }
 
-/// The objects of a command that does not work on all at once.
+/// Reads the objects of a command that does not work on all at once.
 ///
 /// # Errors
-/// `Usage`: none is named.
-pub(super) fn some(command: &str, target: Target) -> Result<Vec<Key>, CliError> {
-    match target {
+/// `Usage`: as for [`target`], or none is named.
+pub(super) fn some(
+    command: &str,
+    kind: &str,
+    names: &[String],
+    namespace: &str,
+) -> Result<Vec<Key>, CliError> {
+    match target(kind, names, namespace)? {
         Target::These(keys) => Ok(keys),
         Target::All(kind) => Err(CliError::Usage(format!(
             "which one? write `ipledger {command} {} NAME`",
             kind.singular()
         ))),
     }
+}
+
+/// Reads an address in any spelling, or the name of its object.
+pub(super) fn ip(text: &str) -> Result<Ip, AddressError> {
+    Ip::from_object_name(text).map_or_else(|| Ip::parse(text), Ok)
 }
 
 /// Reads a word without a kind: an IP in any spelling, the name of an address object, or a claim as NAME
@@ -105,7 +107,7 @@ pub(super) fn meant(word: &str, namespace: &str) -> Result<Meant, CliError> {
             ))),
         };
     }
-    let ip = match Ip::from_object_name(word).map_or_else(|| Ip::parse(word), Ok) {
+    let ip = match ip(word) {
         Ok(ip) => Some(ip),
         Err(e) if is_meant_as_ip(word) => return Err(CliError::Usage(e.to_string())),
         Err(_) => None,
@@ -224,7 +226,8 @@ mod tests {
     }
 
     fn these(kind: &str, names: &[&str]) -> Vec<Key> {
-        some("get", target(kind, names, "default").unwrap()).unwrap()
+        let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
+        some("get", kind, &names, "default").unwrap()
     }
 
     #[test]

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::watch as flag;
 
-use super::client::{ClientError, Scope};
+use super::client::{Client, ClientError, Scope};
 use super::follow::{Follower, Seen};
 use super::output::tests::{Captured, captured};
 use super::*;

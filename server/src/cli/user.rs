@@ -1,8 +1,6 @@
 //! `ipledger user` and `ipledger init`: who may use a ledger.
 
-use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use ipledger_core::api::{Node, Role};
@@ -12,6 +10,7 @@ use serde_json::Value;
 use super::args::{CreateUser, UserCommand};
 use super::client::Client;
 use super::exit::{CliError, Exit};
+use super::folder::private_file;
 use super::output::Terminal;
 use super::table::plain;
 use crate::access::{ALL, Folder, NewUser, SignIn, UserReport, UsersReport};
@@ -30,14 +29,14 @@ pub(super) async fn run(
     match command {
         UserCommand::Create(args) => create(client, args, terminal).await,
         UserCommand::List => {
-            let all: UsersReport = client.ask(Method::GET, &USERS, None::<&Value>).await?;
+            let all: UsersReport = client.ask(client.to(Method::GET, &USERS)).await?;
             terminal.print(&table(&all.users))
         }
         UserCommand::Revoke { name } => {
             let path = [USERS.as_slice(), &[&name]].concat();
             // Before, because people may revoke themselves.
-            let all: UsersReport = client.ask(Method::GET, &USERS, None::<&Value>).await?;
-            let _: Value = client.ask(Method::DELETE, &path, None::<&Value>).await?;
+            let all: UsersReport = client.ask(client.to(Method::GET, &USERS)).await?;
+            let _: Value = client.ask(client.to(Method::DELETE, &path)).await?;
             let created = all
                 .users
                 .iter()
@@ -83,7 +82,7 @@ async fn create(
     }
     // A file that cannot be written is found out before there is a user whose secret is lost.
     let file = args.output.as_deref().map(private).transpose()?;
-    let made: Result<SignIn, _> = client.ask(Method::POST, &USERS, Some(&new)).await;
+    let made: Result<SignIn, _> = client.ask(client.to(Method::POST, &USERS).json(&new)).await;
     if made.is_err()
         && let Some(empty) = &args.output
     {
@@ -121,9 +120,7 @@ async fn know_node(client: &Client, name: &str, terminal: &mut Terminal) -> Resu
 
 /// A new file for this user alone.
 fn private(path: &Path) -> Result<std::fs::File, CliError> {
-    let mut options = OpenOptions::new();
-    let file = options.write(true).create_new(true).mode(0o600).open(path);
-    file.map_err(|e| match e.kind() {
+    private_file(path).map_err(|e| match e.kind() {
         ErrorKind::AlreadyExists => CliError::Taken(format!(
             "{} is there already; choose another name, or remove it",
             path.display()
@@ -164,10 +161,7 @@ fn table(users: &[UserReport]) -> String {
 /// # Errors
 /// It cannot be written.
 pub(super) fn init(folder: &Path, terminal: &mut Terminal) -> Result<(), CliError> {
-    let made = Folder::open(folder).map_err(|e| CliError::Ledger {
-        exit: Exit::Other,
-        message: e.to_string(),
-    })?;
+    let made = Folder::open(folder).map_err(|e| CliError::Ledger(Exit::Other, e.to_string()))?;
     terminal.line(&format!(
         "{} has the certificate authority and the owner's token; copy it to each server, and start them with --access",
         made.path().display()

@@ -1,10 +1,11 @@
 //! `ipledger who`: one readable answer to who has an address, or what a claim has.
 
+use std::iter::once;
 use std::time::SystemTime;
 
 use ipledger_core::api::{
-    ClaimPhase, IPAddressClaim, IPAddressClaimSpec, IPAddressClass, IPAddressSpec, IPHolder,
-    IPPool, IPReservation, Key, Kind, Timestamp,
+    ClaimPhase, IPAddressClaim, IPAddressClaimSpec, IPAddressSpec, IPHolderSpec, IPPool,
+    IPReservationSpec, Key, Kind, Timestamp,
 };
 use ipledger_core::net::Ip;
 
@@ -65,7 +66,9 @@ async fn address(client: &Client, ip: Ip, now: Timestamp) -> Result<Vec<String>,
             return Ok(lines);
         }
         let listed = Listed::find(ip, ranges::classes(client).await?);
-        let line = match pool_of(client, ip).await? {
+        let pools: Vec<IPPool> = client.list_typed(&Scope::default()).await?;
+        let has_it = |pool: &IPPool| pool.range().is_some_and(|range| range.contains(ip));
+        let line = match pools.into_iter().find(has_it) {
             Some(pool) if listed.usable.is_empty() => {
                 let why = kept_back(client, &pool, ip).await?;
                 let why = why.unwrap_or_else(|| "no workload has it".to_owned());
@@ -77,21 +80,16 @@ async fn address(client: &Client, ip: Ip, now: Timestamp) -> Result<Vec<String>,
     };
     let holder = Holder::of(client, &address).await?;
     let answer = format!("{ip} {}", standing(&address, &holder, now));
-    Ok([answer]
-        .into_iter()
-        .chain(advice(&address, &holder))
-        .collect())
+    Ok(once(answer).chain(advice(&address, &holder)).collect())
 }
 
 /// What a collector alone knows of an address.
 async fn by_collector(client: &Client, ip: Ip) -> Result<String, CliError> {
-    let report: LeaksReport = client
-        .look(&["ipam", "v1", "leaks"], &[("ip", ip.to_string())])
-        .await?;
+    let report: LeaksReport = client.report("leaks", &[("ip", ip.to_string())]).await?;
     let Some(Workload { node, handle }) = &report.holder else {
         return Ok(format!("{ip} is assigned to no workload"));
     };
-    let verdict = verdict(&report, node, handle).unwrap_or_default();
+    let verdict = verdict(&report, node, handle);
     Ok(format!(
         "{ip} is assigned to {handle} on node {node}{verdict}"
     ))
@@ -106,8 +104,7 @@ pub(super) async fn history(
     ip: Ip,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let path = ["ipam", "v1", "history"];
-    let report: HistoryReport = client.look(&path, &[("ip", ip.to_string())]).await?;
+    let report: HistoryReport = client.report("history", &[("ip", ip.to_string())]).await?;
     if report.holders.is_empty() {
         return terminal.line(&format!(
             "nobody of whom you may know had {ip}, as far back as the ledger remembers"
@@ -116,17 +113,6 @@ pub(super) async fn history(
     let rows = report.holders.into_iter();
     let rows = rows.map(|had| [had.holder, had.from, had.until.unwrap_or_default()]);
     terminal.print(&table::plain(&["HOLDER", "FROM", "UNTIL"], rows))
-}
-
-/// The pool that an address lies in.
-async fn pool_of(client: &Client, ip: Ip) -> Result<Option<IPPool>, CliError> {
-    for pool in &client.list(Kind::IPPool, &Scope::default()).await?.items {
-        let pool: IPPool = client.typed(pool)?;
-        if pool.range().is_some_and(|range| range.contains(ip)) {
-            return Ok(Some(pool));
-        }
-    }
-    Ok(None)
 }
 
 /// Why an address of a pool is given to nobody now.
@@ -139,15 +125,13 @@ async fn kept_back(client: &Client, pool: &IPPool, ip: Ip) -> Result<Option<Stri
         return Ok(Some(ends.to_owned()));
     }
     let all = Scope::default();
-    for reservation in &client.list(Kind::IPReservation, &all).await?.items {
-        let reservation: IPReservation = client.typed(reservation)?;
+    for reservation in client.list_typed::<IPReservationSpec>(&all).await? {
         if reservation.ranges().contains(ip) {
             let name = reservation.metadata.name;
             return Ok(Some(format!("is reserved by IPReservation {name}")));
         }
     }
-    for holder in &client.list(Kind::IPHolder, &all).await?.items {
-        let holder: IPHolder = client.typed(holder)?;
+    for holder in client.list_typed::<IPHolderSpec>(&all).await? {
         if let Some(rest) = holder.spec.cooling.iter().find(|rest| rest.ip == ip) {
             return Ok(Some(format!(
                 "rests since {} was released at {}; only that workload gets it earlier",
@@ -176,8 +160,7 @@ async fn assigned(
     is_meant: impl Fn(&str, &str, Ip) -> bool,
 ) -> Result<Vec<String>, CliError> {
     let mut found = Vec::new();
-    for holder in &client.list(Kind::IPHolder, &Scope::default()).await?.items {
-        let holder: IPHolder = client.typed(holder)?;
+    for holder in client.list_typed::<IPHolderSpec>(&Scope::default()).await? {
         let node = &holder.metadata.name;
         for (handle, held) in &holder.spec.allocations {
             let ips = held.ips.iter().filter(|ip| is_meant(node, handle, **ip));
@@ -191,38 +174,31 @@ async fn assigned(
     // One request for each node, which may have hundreds.
     for of_node in found.chunk_by(|a, b| a.0 == b.0) {
         let query = Vec::from_iter(of_node.first().map(|(node, ..)| ("node", node.clone())));
-        let report = client.look(&["ipam", "v1", "leaks"], &query).await;
+        let report = client.report("leaks", &query).await;
         let report = report.unwrap_or_default();
         lines.extend(of_node.iter().map(|(node, handle, since, ips)| {
-            let verdict = verdict(&report, node, handle).unwrap_or_default();
+            let verdict = verdict(&report, node, handle);
             format!("{ips} is assigned to {handle} on node {node} since {since}{verdict}")
         }));
     }
     Ok(lines)
 }
 
-/// Why the addresses of a workload are a leak or not; `None` if the collector has not said.
-fn verdict(report: &LeaksReport, node: &str, handle: &str) -> Option<String> {
+/// Why the addresses of a workload are a leak or not; nothing if the collector has not said.
+fn verdict(report: &LeaksReport, node: &str, handle: &str) -> String {
     let mut leaks = report.leaks.iter();
-    Some(
-        match leaks.find(|leak| leak.node == node && leak.handle == handle) {
-            Some(leak) => format!("; {}, released: {}", leak.reason, when(leak)),
-            None => format!("; it stays: {}", report.kept.get(handle)?),
-        },
-    )
+    match leaks.find(|leak| leak.node == node && leak.handle == handle) {
+        Some(leak) => format!("; {}, released: {}", leak.reason, when(leak)),
+        None if let Some(why) = report.kept.get(handle) => format!("; it stays: {why}"),
+        None => String::new(),
+    }
 }
 
 /// What is to be said of an address that has no object, behind its IP.
 fn without_object(listed: &Listed) -> String {
-    let names = |classes: &[_]| {
-        let names: Vec<&str> = classes
-            .iter()
-            .map(|class: &IPAddressClass| class.metadata.name.as_str())
-            .collect();
-        match names.as_slice() {
-            [one] => format!("class {one}"),
-            several => format!("classes {}", several.join(", ")),
-        }
+    let names = |classes| match ranges::names_of(classes).as_slice() {
+        [one] => format!("class {one}"),
+        several => format!("classes {}", several.join(", ")),
     };
     match (listed.usable.as_slice(), listed.excluded.as_slice()) {
         ([], []) => match ranges::unreadable(&listed.unreadable) {
@@ -263,17 +239,16 @@ async fn claim(
 
 /// What is to be said of a claim, behind its name.
 fn has(claim: &IPAddressClaim, now: Timestamp) -> String {
-    let ips = claim.address_texts();
+    let ips = claim.address_texts().join(" and ");
     let since = since(claim.conditions(), now);
     let reason = reason_of_claim(claim);
     match (claim.phase(), reason.as_str()) {
-        (Some(ClaimPhase::Bound), "") => format!("has {}{since}", ips.join(" and ")),
-        (Some(ClaimPhase::Bound), reason) => format!("has {}; {reason}", ips.join(" and ")),
+        (Some(ClaimPhase::Bound), "") => format!("has {ips}{since}"),
+        (Some(ClaimPhase::Bound), reason) => format!("has {ips}; {reason}"),
         (Some(ClaimPhase::Lost), reason) if ips.is_empty() => {
             format!("has lost an address{since}: {reason}")
         }
         (Some(ClaimPhase::Lost), reason) => {
-            let ips = ips.join(" and ");
             format!("has lost an address{since}, and still has {ips}: {reason}")
         }
         (_, reason) => format!("waits{since}: {reason}"),
@@ -287,11 +262,9 @@ pub(super) async fn no_claim(client: &Client, key: &Key) -> CliError {
         ..Scope::default()
     };
     // Who may not look into other namespaces gets no hint.
-    let others = client.list(Kind::IPAddressClaim, &scope).await;
-    let others: Vec<String> = others.map_or(Vec::new(), |listing| {
-        let names = listing.items.iter().map(|claim| plain_name(&claim.key()));
-        names.collect()
-    });
+    let listing = client.list(Kind::IPAddressClaim, &scope).await;
+    let others = listing.iter().flat_map(|listing| &listing.items);
+    let others = Vec::from_iter(others.map(|claim| plain_name(&claim.key())));
     let hint = if others.is_empty() {
         format!(
             "`ipledger get claims -n {}` shows those that there are",

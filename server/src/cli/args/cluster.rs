@@ -81,6 +81,21 @@ fn lease_duration(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "write whole seconds from 1s to 1h".to_owned())
 }
 
+#[derive(Debug, Args)]
+pub(in crate::cli) struct ServicesArgs {
+    /// The class of the addresses [default: the default class]
+    #[arg(long, value_name = "NAME")]
+    pub(in crate::cli) class: Option<String>,
+    /// The load balancer of the cluster, if the class names none in its parameter `pin`
+    #[arg(long, value_name = "NAME", default_value = "metallb", value_parser = Pin::named)]
+    pub(in crate::cli) pin: Pin,
+    /// Only say what would be done
+    #[arg(long)]
+    pub(in crate::cli) dry_run: bool,
+    #[command(flatten)]
+    pub(in crate::cli) cluster: ClusterArgs,
+}
+
 /// An association driver.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AssociationArgs {

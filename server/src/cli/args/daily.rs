@@ -2,9 +2,10 @@
 
 use clap::Args;
 use ipledger_core::api::ClaimFamily;
-use ipledger_core::net::{AddressError, Ip, IpRange};
+use ipledger_core::net::{Ip, IpRange};
 
 use crate::cli::output::ReportFormat;
+use crate::cli::target::ip;
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct ClaimArgs {
@@ -60,11 +61,6 @@ pub(in crate::cli) struct ReserveArgs {
     /// How to report
     #[arg(short, long, value_enum, default_value_t)]
     pub(in crate::cli) output: ReportFormat,
-}
-
-/// An address in any spelling, or the name of its object.
-fn ip(text: &str) -> Result<Ip, AddressError> {
-    Ip::from_object_name(text).map_or_else(|| Ip::parse(text), Ok)
 }
 
 /// As [`ip`], and tells those who write a range how a whole one is kept out.

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::subject::{Probe, Row, Subject};
 use crate::cli::exit::CliError;
-use crate::cli::prefix::{Prefix, connect, failed, failure};
+use crate::cli::prefix::{Prefix, connect, failed};
 use crate::ledger::LedgerError;
 
 /// An etcd, and a place in it that is cleared in the end.
@@ -43,7 +43,7 @@ impl Subject for Etcd {
 
     async fn probe(&self, _: &Path) -> Result<Arc<dyn Probe>, CliError> {
         Ok(Arc::new(Bare {
-            client: connect(&self.0.options).await.map_err(|e| failed(&e))?,
+            client: connect(&self.0.options).await.map_err(failed)?,
             folder: format!("/{}/ipaddresses/", self.fresh().prefix),
             revisions: Mutex::default(),
         }))
@@ -79,14 +79,9 @@ impl Probe for Bare {
             )])
             .and_then([TxnOp::put(key.as_str(), row.body, None)])
             .or_else([TxnOp::get(key, None)]);
-        let answer = self
-            .client
-            .kv_client()
-            .txn(txn)
-            .await
-            .map_err(|e| failed(&e))?;
+        let answer = self.client.kv_client().txn(txn).await.map_err(failed)?;
         if !answer.succeeded() {
-            return Err(failure("a key was written by somebody else"));
+            return Err(failed("a key was written by somebody else"));
         }
         let revision = answer.header().map_or(0, |h| h.revision());
         self.revisions().insert(row.name, revision);

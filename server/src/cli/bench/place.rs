@@ -117,7 +117,7 @@ impl Place for Standalone {
     }
 
     async fn create(&self, object: &Object) -> Result<(), CliError> {
-        self.client.create(object, false).await?;
+        self.client.create(object).await?;
         Ok(())
     }
 

@@ -1,10 +1,11 @@
 //! Why a request failed.
 
 use ipledger_core::store::FieldError;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 
 /// A refusal in the words of the server.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 pub(crate) struct Status {
     /// The HTTP status.
     pub(crate) code: u16,
@@ -13,6 +14,7 @@ pub(crate) struct Status {
     /// A sentence for people.
     pub(crate) message: String,
     /// The fields that are to blame.
+    #[serde(rename = "details", deserialize_with = "causes")]
     pub(crate) causes: Vec<FieldError>,
 }
 
@@ -94,27 +96,32 @@ fn text_of(status: &Status) -> String {
 }
 
 impl ClientError {
-    /// The HTTP status, or the nearest one if there was no answer.
-    pub(crate) fn code(&self) -> u16 {
-        match self {
-            ClientError::Status(status) => status.code,
-            ClientError::Stranger { .. } => 401,
-            ClientError::Unreachable { .. } => 503,
-            ClientError::Broken { .. } => 504,
-            ClientError::BadServer { .. } | ClientError::BadKubeconfig { .. } => 400,
-            ClientError::Protocol { .. } => 500,
-        }
+    /// A refusal that is put into words here.
+    pub(crate) fn refusal(code: u16, reason: &str, message: String) -> ClientError {
+        ClientError::Status(Status {
+            code,
+            reason: reason.to_owned(),
+            message,
+            causes: Vec::new(),
+        })
     }
 
-    /// One word for machines.
-    pub(crate) fn reason(&self) -> &str {
+    /// The HTTP status, or the nearest one if there was no answer.
+    pub(crate) fn code(&self) -> u16 {
+        self.code_and_reason().0
+    }
+
+    /// The same with its word for machines.
+    pub(crate) fn code_and_reason(&self) -> (u16, &str) {
         match self {
-            ClientError::Status(status) => &status.reason,
-            ClientError::Stranger { .. } => "Unauthorized",
-            ClientError::Unreachable { .. } => "ServiceUnavailable",
-            ClientError::Broken { .. } => "Timeout",
-            ClientError::BadServer { .. } | ClientError::BadKubeconfig { .. } => "BadRequest",
-            ClientError::Protocol { .. } => "InternalError",
+            ClientError::Status(status) => (status.code, &status.reason),
+            ClientError::Stranger { .. } => (401, "Unauthorized"),
+            ClientError::Unreachable { .. } => (503, "ServiceUnavailable"),
+            ClientError::Broken { .. } => (504, "Timeout"),
+            ClientError::BadServer { .. } | ClientError::BadKubeconfig { .. } => {
+                (400, "BadRequest")
+            }
+            ClientError::Protocol { .. } => (500, "InternalError"),
         }
     }
 
@@ -125,27 +132,9 @@ impl ClientError {
 
     /// Whether the same command may succeed later.
     pub(crate) fn is_retryable(&self) -> bool {
-        match self {
-            ClientError::Status(s) => {
-                s.reason == "Conflict" || matches!(s.code, 410 | 429 | 502..=504)
-            }
-            ClientError::Unreachable { .. } | ClientError::Broken { .. } => true,
-            ClientError::BadServer { .. }
-            | ClientError::Stranger { .. }
-            | ClientError::BadKubeconfig { .. }
-            | ClientError::Protocol { .. } => false,
-        }
+        let (code, reason) = self.code_and_reason();
+        reason == "Conflict" || matches!(code, 410 | 429 | 502..=504)
     }
-}
-
-/// What the API calls `Status`.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(super) struct WireStatus {
-    code: u16,
-    reason: String,
-    message: String,
-    details: WireDetails,
 }
 
 #[derive(Default, Deserialize)]
@@ -161,14 +150,9 @@ struct WireCause {
     message: String,
 }
 
-impl From<WireStatus> for Status {
-    fn from(wire: WireStatus) -> Status {
-        let cause = |c: WireCause| FieldError::new(c.field, c.message);
-        Status {
-            code: wire.code,
-            reason: wire.reason,
-            message: wire.message,
-            causes: wire.details.causes.into_iter().map(cause).collect(),
-        }
-    }
+fn causes<'de, D: Deserializer<'de>>(details: D) -> Result<Vec<FieldError>, D::Error> {
+    let causes = WireDetails::deserialize(details)?.causes.into_iter();
+    Ok(causes
+        .map(|c| FieldError::new(c.field, c.message))
+        .collect())
 }

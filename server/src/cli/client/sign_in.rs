@@ -12,66 +12,47 @@ use crate::access::known_server;
 use crate::http;
 
 /// Where a server is looked for if nobody says where.
-pub(crate) const DEFAULT_ADDRESS: &str = "127.0.0.1:7440";
+const DEFAULT_SERVER: &str = "http://127.0.0.1:7440";
 
 /// Which server a command means.
-pub(crate) enum Meant {
-    /// What a kubeconfig says, perhaps at another URL.
-    File {
-        file: PathBuf,
-        context: Option<String>,
-        server: Option<String>,
-    },
-    /// The server at this URL, which is not told who asks.
-    Url(String),
+pub(crate) struct Meant {
+    /// Without it, the server is not told who asks.
+    pub(crate) kubeconfig: Option<PathBuf>,
+    pub(crate) context: Option<String>,
+    /// The URL, instead of that of the kubeconfig or the usual one.
+    pub(crate) server: Option<String>,
 }
 
 impl Meant {
-    /// What the command line says, or else the environment. For a server of the same user the kubeconfig is known.
-    pub(crate) fn of(
-        server: Option<String>,
-        kubeconfig: Option<PathBuf>,
-        context: Option<String>,
-    ) -> Meant {
-        if let Some(file) = kubeconfig {
-            return Meant::File {
-                file,
-                context,
-                server,
-            };
+    /// Finds the kubeconfig if none is named: for a server of the same user it is known.
+    pub(crate) fn or_known(self) -> Meant {
+        if self.kubeconfig.is_some() {
+            return self;
         }
-        let address = server
-            .as_deref()
-            .map(|url| address(url).unwrap_or_default());
-        let known = known_server(address.as_deref());
+        let server = self.server.as_deref();
+        let address = server.map(|url| address(url).unwrap_or_default());
         // Plain HTTP is spoken by others on that port.
-        let is_plain = server
-            .as_ref()
-            .is_some_and(|url| url.starts_with("http://"));
+        let is_plain = server.is_some_and(|url| url.starts_with("http://"));
         let is_exact =
             |listens: &SocketAddr| address.as_deref().map(local) == Some(listens.to_string());
-        match known.filter(|(listens, _)| !is_plain || is_exact(listens)) {
-            // Several servers may share a file, and this one may have another name for others.
-            Some((listens, file)) => Meant::File {
-                file,
-                context: None,
-                server: match server.filter(|url| url.starts_with("https://")) {
-                    None => Some(format!("https://{listens}")),
-                    given => given,
-                },
-            },
-            None => Meant::Url(server.unwrap_or_else(|| format!("http://{DEFAULT_ADDRESS}"))),
+        let known = known_server(address.as_deref());
+        let Some((listens, file)) = known.filter(|(at, _)| !is_plain || is_exact(at)) else {
+            return self;
+        };
+        // Several servers may share a file, and this one may have another name for others.
+        let given = self.server.filter(|url| url.starts_with("https://"));
+        Meant {
+            kubeconfig: Some(file),
+            context: None,
+            server: given.or_else(|| Some(format!("https://{listens}"))),
         }
     }
 
     /// The namespace that the kubeconfig names.
     pub(crate) fn namespace(&self) -> Option<String> {
-        let Meant::File { file, context, .. } = self else {
-            return None;
-        };
         // A file that cannot be read is told of when it is needed.
-        let config = Kubeconfig::read(file).ok()?;
-        let context = config.context(context.as_deref()).ok()?;
+        let config = Kubeconfig::read(self.kubeconfig.as_ref()?).ok()?;
+        let context = config.context(self.context.as_deref()).ok()?;
         context.namespace.clone().filter(|n| !n.is_empty())
     }
 
@@ -80,13 +61,10 @@ impl Meant {
     /// # Errors
     /// `BadServer` if the URL is none, `BadKubeconfig` if the file cannot be used.
     pub(crate) fn client(&self) -> Result<Client, ClientError> {
-        match self {
-            Meant::Url(url) => Client::new(url),
-            Meant::File {
-                file,
-                context,
-                server,
-            } => Client::signed_in(file, context.as_deref(), server.as_deref()),
+        let server = self.server.as_deref();
+        match &self.kubeconfig {
+            Some(file) => Client::signed_in(file, self.context.as_deref(), server),
+            None => Client::new(server.unwrap_or(DEFAULT_SERVER)),
         }
     }
 }
@@ -110,11 +88,8 @@ fn is_on_this_machine(url: &str) -> bool {
 /// `HOST:PORT` of a URL.
 fn address(url: &str) -> Option<String> {
     let url = Url::parse(url).ok()?;
-    Some(format!(
-        "{}:{}",
-        url.host_str()?,
-        url.port_or_known_default()?
-    ))
+    let (host, port) = (url.host_str()?, url.port_or_known_default()?);
+    Some(format!("{host}:{port}"))
 }
 
 impl Client {
@@ -207,22 +182,16 @@ fn find<'a, T>(what: &str, all: &'a [Named<T>], name: &str) -> Result<&'a T, Str
 /// What stands in the file itself, or in another one.
 fn data(
     folder: &Path,
-    data: Option<&String>,
-    file: Option<&PathBuf>,
+    data: &Option<String>,
+    file: &Option<PathBuf>,
 ) -> Result<Option<Vec<u8>>, String> {
-    if let Some(data) = data {
-        let decoded = base64::engine::general_purpose::STANDARD.decode(data);
-        return decoded
-            .map(Some)
-            .map_err(|e| format!("data that is not base64: {e}"));
-    }
-    let Some(file) = file else {
-        return Ok(None);
+    let decode = |data| base64::engine::general_purpose::STANDARD.decode(data);
+    let bytes = match (data, file.as_ref().map(|file| folder.join(file))) {
+        (Some(data), _) => decode(data).map_err(|e| format!("data that is not base64: {e}")),
+        (_, Some(file)) => std::fs::read(&file).map_err(|e| format!("{}: {e}", file.display())),
+        (None, None) => return Ok(None),
     };
-    let file = folder.join(file);
-    let read = std::fs::read(&file);
-    read.map(Some)
-        .map_err(|e| format!("{}: {e}", file.display()))
+    bytes.map(Some)
 }
 
 impl Kubeconfig {
@@ -233,11 +202,8 @@ impl Kubeconfig {
 
     /// The context of this name, or the current one.
     fn context(&self, name: Option<&str>) -> Result<&Context, String> {
-        find(
-            "context",
-            &self.contexts,
-            name.unwrap_or(&self.current_context),
-        )
+        let name = name.unwrap_or(&self.current_context);
+        find("context", &self.contexts, name)
     }
 
     /// The URL of the server, and how it is asked.
@@ -258,29 +224,24 @@ impl Kubeconfig {
                         --server http://127.0.0.1:8001"
                 .to_owned());
         }
-        let mut client = http::builder();
+        let mut client =
+            http::builder().tls_danger_accept_invalid_certs(cluster.insecure_skip_tls_verify);
         let authority = data(
             folder,
-            cluster.certificate_authority_data.as_ref(),
-            cluster.certificate_authority.as_ref(),
+            &cluster.certificate_authority_data,
+            &cluster.certificate_authority,
         )?;
         if let Some(authority) = authority {
             let authority = Certificate::from_pem_bundle(&authority);
             client = client.tls_certs_only(authority.map_err(|e| http::innermost(&e))?);
         }
-        if cluster.insecure_skip_tls_verify {
-            client = client.tls_danger_accept_invalid_certs(true);
-        }
+
         let certificate = data(
             folder,
-            user.client_certificate_data.as_ref(),
-            user.client_certificate.as_ref(),
+            &user.client_certificate_data,
+            &user.client_certificate,
         )?;
-        let key = data(
-            folder,
-            user.client_key_data.as_ref(),
-            user.client_key.as_ref(),
-        )?;
+        let key = data(folder, &user.client_key_data, &user.client_key)?;
         if let (Some(certificate), Some(key)) = (certificate, key) {
             let identity = Identity::from_pem(&[certificate, key].concat());
             client = client.identity(identity.map_err(|e| http::innermost(&e))?);

@@ -1,14 +1,11 @@
 //! A watch: one JSON event a line.
 
-use std::collections::VecDeque;
-
 use futures::future::ready;
-use futures::stream::{self, BoxStream, StreamExt};
+use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use ipledger_core::api::{Kind, Object};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::error::WireStatus;
 use super::{Client, ClientError, Item, Scope};
 
 /// Longest line of a watch that is read: far above the largest object of any backend.
@@ -40,27 +37,24 @@ impl Client {
             .query(&[("watch", "true"), ("allowWatchBookmarks", "true")])
             .query(&[("resourceVersion", version)])
             .query(&scope.query());
-        let (response, write) = self.send(T::ask(request)).await?;
-        let bytes = response.bytes_stream();
-        let (client, name) = (self.clone(), scope.name.clone());
+        let (response, _) = self.send(T::ask(request)).await?;
+        let (client, scope, mut part) = (self.clone(), scope.clone(), Vec::new());
+        let chunks = response.bytes_stream().map(move |chunk| {
+            part.extend(chunk.map_err(|e| client.failed(&e, false))?);
+            let lines = whole_lines(&mut part)?;
+            let items = lines.iter().map(|line| client.watch_item::<T>(kind, line));
+            Ok::<_, ClientError>(stream::iter(Vec::from_iter(items)))
+        });
         let mut failed = false;
-        let items = lines(bytes.map({
-            let client = client.clone();
-            move |chunk| {
-                chunk
-                    .map(|c| c.to_vec())
-                    .map_err(|e| client.failed(&e, write))
-            }
-        }))
-        .map(move |line| client.watch_item(kind, &line?))
-        .filter(move |item| {
-            let other = |o: &T| {
-                name.as_ref()
-                    .is_some_and(|n| o.object().metadata.name != *n)
-            };
-            ready(!matches!(item, Ok(WatchItem::Applied(o) | WatchItem::Deleted(o)) if other(o)))
-        })
-        .take_while(move |item| ready(!std::mem::replace(&mut failed, item.is_err())));
+        let items = chunks
+            .try_flatten()
+            .try_filter(move |item| {
+                ready(match item {
+                    WatchItem::Applied(o) | WatchItem::Deleted(o) => scope.has_name_of(o.object()),
+                    WatchItem::Bookmark(_) => true,
+                })
+            })
+            .take_while(move |item| ready(!std::mem::replace(&mut failed, item.is_err())));
         Ok(items.boxed())
     }
 
@@ -77,49 +71,30 @@ impl Client {
             "ADDED" | "MODIFIED" => Ok(WatchItem::Applied(read(event.object)?)),
             "DELETED" => Ok(WatchItem::Deleted(read(event.object)?)),
             "BOOKMARK" => {
-                let version = event.object.pointer("/metadata/resourceVersion");
-                let version = version.and_then(Value::as_str).unwrap_or_default();
-                Ok(WatchItem::Bookmark(version.to_owned()))
+                let version = event.object["metadata"]["resourceVersion"].as_str();
+                Ok(WatchItem::Bookmark(version.unwrap_or_default().to_owned()))
             }
             "ERROR" => {
-                let status: WireStatus = serde_json::from_value(event.object)
+                let status = serde_json::from_value(event.object)
                     .map_err(|e| self.protocol(format!("an error that cannot be read: {e}")))?;
-                Err(ClientError::Status(status.into()))
+                Err(ClientError::Status(status))
             }
             other => Err(self.protocol(format!("an event of a watch of type `{other}`"))),
         }
     }
 }
 
-/// Cuts chunks into lines. What is left without a line end when the stream ends is dropped: it is
-/// half an event, which the next watch repeats.
-fn lines<S>(chunks: S) -> impl futures::Stream<Item = Result<Vec<u8>, ClientError>> + Send
-where
-    S: futures::Stream<Item = Result<Vec<u8>, ClientError>> + Send + 'static,
-{
-    let start = (chunks.boxed(), Vec::<u8>::new(), VecDeque::new());
-    stream::try_unfold(start, |(mut chunks, mut part, mut whole)| async move {
-        loop {
-            if let Some(line) = whole.pop_front() {
-                return Ok(Some((line, (chunks, part, whole))));
-            }
-            if part.len() > MAX_LINE {
-                return Err(ClientError::Protocol {
-                    server: "the server".to_owned(),
-                    reason: format!("a line of a watch has more than {MAX_LINE} bytes"),
-                });
-            }
-            let Some(chunk) = chunks.next().await else {
-                return Ok(None);
-            };
-            part.extend(chunk?);
-            let mut pieces = part
-                .split(|b| *b == b'\n')
-                .map(<[u8]>::to_vec)
-                .collect::<VecDeque<_>>();
-            part = pieces.pop_back().unwrap_or_default();
-            whole = pieces;
-        }
-    })
-    .filter(|line| ready(!matches!(line, Ok(line) if line.is_empty())))
+/// Takes the lines that have ended out of what was received. What is left when the stream ends is half an event, which
+/// the next watch repeats.
+fn whole_lines(received: &mut Vec<u8>) -> Result<Vec<Vec<u8>>, ClientError> {
+    let mut lines = Vec::from_iter(received.split(|b| *b == b'\n').map(<[u8]>::to_vec));
+    *received = lines.pop().unwrap_or_default();
+    if received.len() > MAX_LINE {
+        return Err(ClientError::Protocol {
+            server: "the server".to_owned(),
+            reason: format!("a line of a watch has more than {MAX_LINE} bytes"),
+        });
+    }
+    lines.retain(|line| !line.is_empty());
+    Ok(lines)
 }

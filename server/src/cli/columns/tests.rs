@@ -119,7 +119,7 @@ fn addresses() -> Vec<Object> {
 fn addresses_are_sorted_as_numbers() {
     let mut all = addresses();
     all.reverse();
-    all.sort_by(order);
+    all.sort_by_key(order);
     assert_eq!(
         render(Kind::IPAddress, &all, false),
         "\

@@ -54,18 +54,8 @@ fn networks(class: &IPAddressClass) -> Vec<Line> {
     let lines = usable.ranges().filter_map(|range| {
         let end = |number| Ip::from_number(range.family(), number);
         let range = format!("{}-{}", end(range.first())?, end(range.last())?);
-        Some(
-            [
-                "",
-                &range,
-                &class.metadata.name,
-                "",
-                "",
-                "",
-                description(&class.metadata),
-            ]
-            .map(cell),
-        )
+        let (name, text) = (&class.metadata.name, description(&class.metadata));
+        Some(["", &range, name, "", "", "", text].map(cell))
     });
     lines.collect()
 }

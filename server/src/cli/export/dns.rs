@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use ipledger_core::api::{ClaimPhase, IPAddressClaim, Key, Kind};
+use ipledger_core::api::{ClaimPhase, IPAddressClaim, Key};
 use ipledger_core::net::{Family, Ip};
 
 use crate::cli::args::{DnsArgs, dns_name};
@@ -24,16 +24,13 @@ pub(super) async fn text(
         ..Scope::default()
     };
     let (mut records, mut unbound) = (BTreeSet::new(), 0);
-    for object in client.list(Kind::IPAddressClaim, &scope).await?.items {
-        let claim: IPAddressClaim = client.typed(&object)?;
-        let Some(status) = claim.status.as_ref().filter(|_| is_bound(&claim)) else {
+    for claim in client.list_typed(&scope).await? {
+        if !is_bound(&claim) {
             unbound += 1;
             continue;
-        };
-        let ips = status
-            .addresses
-            .iter()
-            .filter_map(|held| Ip::parse(&held.address).ok());
+        }
+        let texts = claim.address_texts().into_iter();
+        let ips = texts.filter_map(|text| Ip::parse(text).ok());
         match dns_name(&host_name(&claim.key(), args)) {
             Ok(host) => records.extend(ips.filter_map(|ip| record(&host, ip, args))),
             Err(_) => terminal.warn(&format!(
@@ -85,12 +82,8 @@ fn reverse_name(ip: Ip) -> String {
         }
         IpAddr::V6(ip) => {
             let digits = format!("{:032x}", ip.to_bits());
-            digits
-                .chars()
-                .rev()
-                .flat_map(|digit| [digit, '.'])
-                .collect::<String>()
-                + "ip6.arpa."
+            let dotted = digits.chars().rev().flat_map(|digit| [digit, '.']);
+            String::from_iter(dotted) + "ip6.arpa."
         }
     }
 }

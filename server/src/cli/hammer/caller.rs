@@ -249,7 +249,7 @@ impl<'a> Caller<'a> {
     async fn ask<T: DeserializeOwned>(&mut self, what: &str, body: &impl Serialize) -> Answer<T> {
         // Some are gone themselves before they know what came of it.
         let tries = if self.random.u8(0..8) == 0 { 1 } else { TRIES };
-        let request = async |client: Client| client.ipam(what, Some(body)).await;
+        let request = async |client: Client| client.ipam(what, body).await;
         self.on.fleet.ask(&mut self.random, tries, request).await
     }
 }

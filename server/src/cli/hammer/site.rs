@@ -275,7 +275,7 @@ impl Site {
         Ok(Ledger {
             records: self.store.list_all::<IPHolderSpec>().await?,
             reserved: ranges.collect::<RangeSet>(),
-            usage: fleet.any(random).ipam("usage", None::<&()>).await?,
+            usage: fleet.any(random).report("usage", &[]).await?,
         })
     }
 

@@ -1,6 +1,6 @@
 //! `import aws`: adopts the elastic IPs that an account has already. It only reads at AWS.
 
-use ipledger_core::api::{IPAddress, IPAddressClass, IPAddressClassSpec, IPAddressSpec};
+use ipledger_core::api::{IPAddressClass, IPAddressClassSpec, IPAddressSpec};
 use ipledger_core::net::Ip;
 use ipledger_core::store::{ReadAt, Store, StoreError, StoreExt};
 use ipledger_drivers::provider::{AWS, Failure, Reservation};
@@ -8,6 +8,7 @@ use ipledger_drivers::provider::{AWS, Failure, Reservation};
 use crate::cli::args::provider::ImportAwsArgs;
 use crate::cli::exit::{CliError, Exit};
 use crate::cli::output::Terminal;
+use crate::cli::reserve::record;
 use crate::kubernetes;
 use crate::providers::ec2::Ec2;
 
@@ -28,25 +29,15 @@ pub(in crate::cli) async fn run(
     let ec2 = Ec2::new(args.account.region, args.account.endpoint_url)
         .await
         .map_err(CliError::Usage)?;
-    let all = ec2.all().await.map_err(|e| CliError::Ledger {
-        exit: match e.failure {
-            Failure::Denied => Exit::Unauthorised,
-            _ => Exit::Unavailable,
-        },
-        message: e.to_string(),
+    let all = ec2.all().await.map_err(|e| match e.failure {
+        Failure::Denied => CliError::Ledger(Exit::Unauthorised, e.to_string()),
+        _ => CliError::unavailable(e),
     })?;
+    let cluster = args.cluster_id.as_deref();
     let (mut adopted, mut known, mut left) = (0, 0, 0);
     for found in select(all, &args.only)? {
         let line = format!("{}  {}", found.address, found.id);
-        match adopt(
-            &*store,
-            &found,
-            &class,
-            args.cluster_id.as_deref(),
-            args.dry_run,
-        )
-        .await?
-        {
+        match adopt(&*store, &found, &class, cluster, args.dry_run).await? {
             Outcome::Known => known += 1,
             Outcome::Adopted => {
                 adopted += 1;
@@ -119,17 +110,13 @@ async fn adopt(
     cluster: Option<&str>,
     dry_run: bool,
 ) -> Result<Outcome, StoreError> {
-    let mut address = IPAddress::default();
-    match Ip::parse(&found.address) {
+    let mut address = match Ip::parse(&found.address) {
         Ok(_) if found.id.is_empty() => {
             return Ok(Outcome::Left("it has no allocation id".to_owned()));
         }
-        Ok(ip) => {
-            (address.metadata.name, address.spec.address) = (ip.object_name(), ip.to_string())
-        }
+        Ok(ip) => record(ip, &class.metadata.name),
         Err(e) => return Ok(Outcome::Left(e.to_string())),
-    }
-    address.spec.class_name.clone_from(&class.metadata.name);
+    };
     // The reclaim policy stays Retain: under Delete the ledger would forget an address that is still paid for.
     address.spec.in_use_by = user(found).unwrap_or_default().to_owned();
     if found.owner.is_some() {

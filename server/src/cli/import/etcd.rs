@@ -17,51 +17,41 @@ pub(super) async fn import(
     objects: &[Object],
     terminal: &mut Terminal,
 ) -> Result<String, CliError> {
-    let store = connect(location).await?;
+    let (store, url) = (connect(location).await?, &location.url);
     let name = default_name(format_args!("import-{}", std::process::id()));
     let begun = store.begin_import(&name).await;
-    let mut import = begun.map_err(|e| refused(&e, location))?;
-    match import.begun_by() {
-        Some(by) => terminal.note(&format!("going on with the import that {by} has begun")),
+    let mut import = begun.map_err(|e| refused(&e, url))?;
+    if let Some(by) = import.begun_by() {
+        terminal.note(&format!("going on with the import that {by} has begun"));
+    } else if let Some(found) = first(&store).await.transpose() {
         // Whatever is there may be in use since, also if all of it came from this very export.
-        None => {
-            if let Some(found) = first(&store).await.transpose() {
-                import.end().await.map_err(|e| refused(&e, location))?;
-                let (key, url) = (found?, &location.url);
-                let message = format!(
-                    "there is a ledger at {url} already, with {key}; nothing was written over it: import into another \
-                     prefix"
-                );
-                let exit = Exit::Conflict;
-                return Err(CliError::Ledger { exit, message });
-            }
-        }
+        import.end().await.map_err(|e| refused(&e, url))?;
+        let key = found?;
+        let message = format!(
+            "there is a ledger at {url} already, with {key}; nothing was written over it: import into another \
+             prefix"
+        );
+        return Err(CliError::Ledger(Exit::Conflict, message));
     }
     let loaded = tokio::select! {
         loaded = with_progress(&store, objects, terminal) => loaded,
         reason = import.over() => {
-            return Err(CliError::Ledger {
-                exit: Exit::Unavailable,
-                message: format!(
-                    "the import is cut off, because others are not kept away from {} any more: {reason}; \
-                     no server works on a part of it; run the same command again",
-                    location.url
-                ),
-            });
+            return Err(CliError::unavailable(format!(
+                "the import is cut off, because others are not kept away from {url} any more: {reason}; \
+                 no server works on a part of it; run the same command again"
+            )));
         }
     };
-    loaded.map_err(|e| failed(&e, &location.url))?;
-    import.end().await.map_err(|e| refused(&e, location))?;
+    loaded.map_err(|e| failed(&e, url))?;
+    import.end().await.map_err(|e| refused(&e, url))?;
     store.close();
     Ok("it can be served now".to_owned())
 }
 
-fn refused(error: &ImportError, location: &EtcdLocation) -> CliError {
-    CliError::Ledger {
-        exit: match error {
-            ImportError::Served { .. } => Exit::Conflict,
-            _ => Exit::Unavailable,
-        },
-        message: format!("{}: {error}", location.url),
-    }
+fn refused(error: &ImportError, url: &str) -> CliError {
+    let exit = match error {
+        ImportError::Served { .. } => Exit::Conflict,
+        _ => Exit::Unavailable,
+    };
+    CliError::Ledger(exit, format!("{url}: {error}"))
 }

@@ -10,6 +10,7 @@ use ipledger_core::store::rules::{self, Birth};
 
 use crate::cli::exit::CliError;
 use crate::cli::export::{Header, VERSION};
+use crate::cli::printed::given;
 
 /// The objects of an export, what others refer to first. Objects that are marked for deletion and
 /// that nothing holds any more are gone.
@@ -99,15 +100,10 @@ fn unfit(error: &serde_json::Error) -> String {
 
 /// Whether a store takes the object at all.
 fn check_form(object: &Object) -> Result<(), String> {
-    let given = Object {
-        metadata: super::remap::given(&object.metadata),
-        ..object.clone()
-    };
     let birth = Birth {
         uid: String::new(),
         now: Timestamp::from_unix(0),
     };
-    rules::create(given, birth)
-        .map(|_| ())
-        .map_err(|e| e.to_string())
+    let created = rules::create(given(object.clone()), birth);
+    created.map(drop).map_err(|e| e.to_string())
 }

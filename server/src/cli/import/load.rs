@@ -17,9 +17,11 @@ use std::collections::BTreeMap;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::store::rules::{self, Outcome};
-use ipledger_core::store::{Deletion, ListOptions, Part, Preconditions, Store, StoreError};
+use ipledger_core::store::{Deletion, Part, Preconditions, Store, StoreError, StoreExt};
 
-use super::remap::{Uids, given, observe};
+use super::remap::{Uids, observe};
+use crate::cli::export::PAGE;
+use crate::cli::printed::given;
 
 /// Writes that wait for the store at the same time.
 const AT_ONCE: usize = 256;
@@ -108,18 +110,8 @@ pub(super) async fn first(store: &dyn Store) -> Result<Option<Key>, StoreError> 
 async fn everything(store: &dyn Store) -> Result<BTreeMap<Key, Object>, StoreError> {
     let mut all = BTreeMap::new();
     for kind in Kind::exported() {
-        let mut options = ListOptions::default();
-        loop {
-            let page = store.list(kind, &options).await?;
-            if let Some(e) = page.corrupt.into_iter().next() {
-                return Err(e);
-            }
-            all.extend(page.items.into_iter().map(|o| (o.key(), o)));
-            options.continue_token = page.continue_token;
-            if options.continue_token.is_none() {
-                break;
-            }
-        }
+        let objects = store.list_whole(kind, PAGE).await?;
+        all.extend(objects.into_iter().map(|o| (o.key(), o)));
     }
     Ok(all)
 }
@@ -144,10 +136,7 @@ fn verify(
 
 /// What a create takes.
 fn blank(object: &Object, uids: &Uids) -> Object {
-    let mut object = Object {
-        metadata: given(&object.metadata),
-        ..object.clone()
-    };
+    let mut object = given(object.clone());
     uids.replace_in(&mut object);
     object
 }
@@ -190,7 +179,7 @@ fn next(current: &Object, wanted: &Object, uids: &Uids) -> Result<Option<Write>,
     let mut object = wanted.clone();
     uids.replace_in(&mut object);
     observe(&mut object, current.metadata.generation + u64::from(marks));
-    object.metadata = given(&object.metadata);
+    let mut object = given(object);
     object.metadata.uid.clone_from(&current.metadata.uid);
     object.metadata.resource_version = current.metadata.resource_version;
     for part in [Part::Main, Part::Status] {

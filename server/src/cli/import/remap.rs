@@ -1,10 +1,9 @@
 //! What an object says in the words of the ledger that it comes to: there claims have other uids,
 //! and generations begin anew.
 
-use std::borrow::Cow;
 use std::collections::HashMap;
 
-use ipledger_core::api::{Kind, Object, ObjectMeta};
+use ipledger_core::api::{Kind, Object};
 use serde_json::Value;
 
 /// The new uid of each object that others refer to, by its old one.
@@ -24,7 +23,7 @@ impl Uids {
     /// claim.
     pub(super) fn replace_in(&self, object: &mut Object) {
         for value in object.metadata.annotations.values_mut() {
-            self.replace(value);
+            *value = self.replaced(value);
         }
         for (part, reference) in [("spec", "claimRef"), ("status", "associatedTo")] {
             let part = object.fields.get_mut(part);
@@ -35,7 +34,7 @@ impl Uids {
         }
         for condition in conditions(object) {
             if let Some(Value::String(message)) = condition.get_mut("message") {
-                self.replace(message);
+                *message = self.replaced(message);
             }
         }
         // A block names its pool, and the record of a node its blocks and pods.
@@ -64,27 +63,14 @@ impl Uids {
         }
     }
 
-    fn replace(&self, text: &mut String) {
-        if let Cow::Owned(replaced) = self.replaced(text) {
-            *text = replaced;
-        }
-    }
-
     /// Each word that is an old uid becomes the new one.
-    fn replaced<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        let in_word = |c: char| c.is_ascii_alphanumeric() || c == '-';
-        if !text.split(|c| !in_word(c)).any(|w| self.0.contains_key(w)) {
-            return Cow::Borrowed(text);
-        }
-        let pieces = text.split_inclusive(|c| !in_word(c)).map(|piece| {
-            let word = piece.trim_end_matches(|c| !in_word(c));
-            let end = piece.strip_prefix(word).unwrap_or_default();
-            match self.0.get(word) {
-                Some(new) => format!("{new}{end}"),
-                None => piece.to_owned(),
-            }
+    fn replaced(&self, text: &str) -> String {
+        let ends_word = |c: char| !c.is_ascii_alphanumeric() && c != '-';
+        let pieces = text.split_inclusive(ends_word).flat_map(|piece| {
+            let (word, end) = piece.split_at(piece.trim_end_matches(ends_word).len());
+            [self.0.get(word).map_or(word, String::as_str), end]
         });
-        Cow::Owned(pieces.collect())
+        pieces.collect()
     }
 }
 
@@ -112,19 +98,6 @@ fn conditions(object: &mut Object) -> impl Iterator<Item = &mut Value> {
     let conditions = status.and_then(|status| status.get_mut("conditions"));
     let conditions = conditions.and_then(Value::as_array_mut);
     conditions.into_iter().flatten()
-}
-
-/// The metadata that a writer gives; the rest is given by the store.
-pub(super) fn given(metadata: &ObjectMeta) -> ObjectMeta {
-    ObjectMeta {
-        name: metadata.name.clone(),
-        namespace: metadata.namespace.clone(),
-        labels: metadata.labels.clone(),
-        annotations: metadata.annotations.clone(),
-        finalizers: metadata.finalizers.clone(),
-        extra: metadata.extra.clone(),
-        ..ObjectMeta::default()
-    }
 }
 
 #[cfg(test)]

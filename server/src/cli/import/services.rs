@@ -4,46 +4,38 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ipledger_core::api::{
-    ClaimFamily, ClaimRef, IPAddress, IPAddressClaim, IPAddressClaimSpec, IPAddressClass,
-    IPAddressClassSpec, IPAddressSpec, Key, Service, ServiceSpec,
+    ClaimRef, IPAddress, IPAddressClaim, IPAddressClaimSpec, IPAddressClass, IPAddressClassSpec,
+    IPAddressSpec, Key, Service, ServiceSpec,
 };
 use ipledger_core::net::{Family, Ip};
 use ipledger_core::store::{Part, ReadAt, Store, StoreError, StoreExt};
 use ipledger_drivers::association::{CLAIM, Pin};
 use ipledger_drivers::range;
 
+use crate::cli::args::ServicesArgs;
+use crate::cli::claim::family_of;
 use crate::cli::exit::{CliError, Exit};
 use crate::cli::output::Terminal;
+use crate::cli::ranges::names_of;
+use crate::cli::reserve::record;
 use crate::kubernetes;
 
 /// How often a Service is looked at again because somebody else writes to the ledger at the same time.
 const RACES: usize = 10;
-
-/// Whose addresses are imported, and how.
-pub(in crate::cli) struct Request {
-    /// The Services of this namespace only.
-    pub(in crate::cli) namespace: Option<String>,
-    /// The class of the addresses, instead of the default one.
-    pub(in crate::cli) class: Option<String>,
-    /// The load balancer, if the class names none.
-    pub(in crate::cli) pin: Pin,
-    /// Only say what would be done.
-    pub(in crate::cli) dry_run: bool,
-}
 
 /// Imports the addresses of all Services that have one past the ledger, or says what it would do.
 ///
 /// # Errors
 /// The cluster does not answer, there is no such class, or a Service was left alone (exit code 10).
 pub(in crate::cli) async fn run(
-    cluster: ipledger_store_kube::Cluster,
-    request: &Request,
+    args: ServicesArgs,
+    namespace: Option<String>,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let store = kubernetes::open(&cluster, "ipledger").await?;
+    let store = kubernetes::open(&args.cluster.into(), "ipledger").await?;
     let classes = store.list_all::<IPAddressClassSpec>().await?;
-    let class = choose(&classes, request.class.as_deref())?;
-    let pin = Pin::of_class(&class, request.pin).map_err(CliError::Usage)?;
+    let class = choose(&classes, args.class.as_deref())?;
+    let pin = Pin::of_class(&class, args.pin).map_err(CliError::Usage)?;
     let addresses = store.list_all::<IPAddressSpec>().await?.into_iter();
     let statuses = addresses.filter_map(|address| address.status);
     let served = statuses.filter_map(|status| Some(status.associated_to?.uid));
@@ -61,8 +53,7 @@ pub(in crate::cli) async fn run(
         let ips: Vec<Ip> = service.ingress().collect();
         let asks = meta.annotation(CLAIM).filter(|claim| !claim.is_empty());
         let is_in_the_ledger = asks.is_some() && served.contains(&meta.uid);
-        let is_meant = request.namespace.as_ref();
-        let is_meant = is_meant.is_none_or(|namespace| *namespace == meta.namespace);
+        let is_meant = namespace.as_ref().is_none_or(|n| *n == meta.namespace);
         if ips.is_empty() || is_in_the_ledger || meta.is_deleting() || !is_meant {
             continue;
         }
@@ -88,7 +79,7 @@ pub(in crate::cli) async fn run(
                 other.namespace, other.name
             )),
             None if let Some(obstacle) = pin.obstacle(&service) => Some(obstacle),
-            None => import(&*store, &service, &ips, &class, request.dry_run).await?,
+            None => import(&*store, &service, &ips, &class, args.dry_run).await?,
         };
         match reason {
             None => {
@@ -102,7 +93,7 @@ pub(in crate::cli) async fn run(
         }
     }
     let name = &class.metadata.name;
-    let done = match request.dry_run {
+    let done = match args.dry_run {
         true => "would get claims",
         false => "have claims now",
     };
@@ -131,7 +122,6 @@ fn lies_elsewhere<'a>(
 }
 
 fn choose(classes: &[IPAddressClass], name: Option<&str>) -> Result<IPAddressClass, CliError> {
-    let known: Vec<String> = classes.iter().map(|c| c.metadata.name.clone()).collect();
     let is_it = |class: &&IPAddressClass| match name {
         Some(name) => class.metadata.name == name,
         None => class.is_default(),
@@ -141,7 +131,7 @@ fn choose(classes: &[IPAddressClass], name: Option<&str>) -> Result<IPAddressCla
         (Some(class), None) => Ok(class.clone()),
         _ => Err(CliError::Usage(format!(
             "which class are the addresses to be of? write --class with one of {}",
-            known.join(", ")
+            names_of(classes).join(", ")
         ))),
     }
 }
@@ -218,15 +208,9 @@ async fn attempt(
         }
     }
     if claim.is_none() {
-        let mut claim = IPAddressClaim::default();
-        claim.metadata.namespace = key.namespace;
-        claim.metadata.name = key.name;
+        let mut claim = IPAddressClaim::named(&key.namespace, &key.name);
         claim.spec.class_name.clone_from(&class.metadata.name);
-        claim.spec.family = match ips {
-            [one] if one.family() == Family::V4 => ClaimFamily::IPv4,
-            [_] => ClaimFamily::IPv6,
-            _ => ClaimFamily::Dual,
-        };
+        claim.spec.family = family_of(ips.iter().copied());
         store.create_resource(&claim).await?;
     }
     let asks = (CLAIM.to_owned(), meta.name.clone());
@@ -273,9 +257,7 @@ fn free(
         ));
     }
     if address.metadata.uid.is_empty() {
-        address.metadata.name = ip.object_name();
-        address.spec.address = ip.to_string();
-        address.spec.class_name.clone_from(&class.metadata.name);
+        address = record(ip, chosen);
         address.spec.reclaim_policy = class.spec.reclaim_policy;
     }
     address.spec.claim_ref = Some(ClaimRef {

@@ -45,7 +45,7 @@ pub(super) fn findings(
     if count == 0 {
         Ok(())
     } else {
-        Err(CliError::Ledger { exit, message })
+        Err(CliError::Ledger(exit, message))
     }
 }
 

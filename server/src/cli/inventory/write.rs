@@ -83,10 +83,9 @@ pub(super) async fn write(
     };
     let result = work.await;
     writer.progress.end();
-    result.map(drop).map_err(|error| CliError::Ledger {
-        exit: error.exit(),
-        message: format!("{error}; {GO_ON}"),
-    })
+    result
+        .map(drop)
+        .map_err(|e| CliError::Ledger(e.exit(), format!("{e}; {GO_ON}")))
 }
 
 struct Writer<'a> {
@@ -105,10 +104,7 @@ impl Writer<'_> {
         let writes = stream::iter(objects).map(|(at, object)| async move {
             put(client, &object).await.map_err(|error| {
                 let error = about(&object.key(), error);
-                CliError::Ledger {
-                    exit: error.exit(),
-                    message: format!("{at}: {error}"),
-                }
+                CliError::Ledger(error.exit(), format!("{at}: {error}"))
             })
         });
         let (mut writes, mut newest) = (writes.buffer_unordered(AT_ONCE), None);

@@ -12,48 +12,43 @@ use crate::cli::lines::{Node, Tree};
 /// # Errors
 /// It has none, or none that is kept here: the field and what to write.
 pub(super) fn kind_of(node: &Node) -> Result<Kind, FieldError> {
-    let text = |field: &str, example: &str| match node.get(field) {
-        None => Err(FieldError::new(
-            field,
-            format!("is missing; write `{field}: {example}`"),
-        )),
-        Some(value) => value.text().ok_or_else(|| {
-            let message = format!("must be text such as `{example}`, not {}", value.describe());
+    let text = |field: &str, example: &str| {
+        let value = node.get(field);
+        value.and_then(Node::text).ok_or_else(|| {
+            let message = match value {
+                None => format!("is missing; write `{field}: {example}`"),
+                Some(value) => {
+                    format!("must be text such as `{example}`, not {}", value.describe())
+                }
+            };
             FieldError::new(field, message)
-        }),
+        })
     };
     let kind = text("kind", Kind::IPAddressClaim.name())?;
-    let named = Kind::OFFERED.into_iter().find(|k| k.name() == kind);
+    let named = offered(kind);
     let example = named.unwrap_or(Kind::IPAddressClaim).api_version();
     let api_version = text("apiVersion", &example)?;
-    match named {
-        Some(named) if named.api_version() == api_version => Ok(named),
-        Some(named) => Err(FieldError::new(
-            "apiVersion",
-            format!(
-                "`{api_version}` has no {named} here; write `{}`",
-                named.api_version()
-            ),
-        )),
-        None => {
-            let advice = nearest_kind(kind)
-                .map_or(String::new(), |k| format!("did you mean `{}`? ", k.name()));
-            Err(FieldError::new(
-                "kind",
-                format!(
-                    "`{kind}` of `{api_version}` is not kept here; {advice}known kinds are {}",
-                    Kind::OFFERED.map(Kind::name).join(", ")
-                ),
-            ))
-        }
+    let Some(named) = named else {
+        let names = Kind::OFFERED.map(Kind::name);
+        let nearest = Kind::find_resource(kind).map(Kind::name);
+        let nearest = nearest.or_else(|| validate::nearest(kind, names));
+        let advice = nearest.map_or(String::new(), |name| format!("did you mean `{name}`? "));
+        let known = names.join(", ");
+        let message = format!(
+            "`{kind}` of `{api_version}` is not kept here; {advice}known kinds are {known}"
+        );
+        return Err(FieldError::new("kind", message));
+    };
+    if api_version != example {
+        let message = format!("`{api_version}` has no {named} here; write `{example}`");
+        return Err(FieldError::new("apiVersion", message));
     }
+    Ok(named)
 }
 
-fn nearest_kind(word: &str) -> Option<Kind> {
-    Kind::find_resource(word).or_else(|| {
-        let name = validate::nearest(word, Kind::OFFERED.map(Kind::name))?;
-        Kind::OFFERED.into_iter().find(|k| k.name() == name)
-    })
+/// The kind that is called exactly so.
+pub(super) fn offered(name: &str) -> Option<Kind> {
+    Kind::OFFERED.into_iter().find(|kind| kind.name() == name)
 }
 
 /// What in the metadata cannot be read at all.
@@ -73,19 +68,18 @@ pub(super) fn metadata_errors(node: &Node) -> Vec<FieldError> {
     match metadata.get("name") {
         Some(name) if name.text().is_some_and(|t| !t.is_empty()) => {}
         Some(name) if matches!(name.tree, Tree::Scalar(Value::Number(_) | Value::Bool(_))) => {
-            errors.push(quotes_needed("metadata.name", name));
+            errors.extend(no_text("metadata.name", name));
         }
         _ => errors.push(FieldError::new(
             "metadata.name",
             "is missing; every object has a name",
         )),
     }
-    if let Some(namespace) = metadata.get("namespace")
-        && namespace.text().is_none()
-        && !namespace.is_null()
-    {
-        errors.push(quotes_needed("metadata.namespace", namespace));
-    }
+    errors.extend(
+        metadata
+            .get("namespace")
+            .and_then(|n| no_text("metadata.namespace", n)),
+    );
     for map in ["labels", "annotations"] {
         let path = format!("metadata.{map}");
         let Some(value) = metadata.get(map).filter(|v| !v.is_null()) else {
@@ -100,29 +94,24 @@ pub(super) fn metadata_errors(node: &Node) -> Vec<FieldError> {
             continue;
         }
         for field in value.fields() {
-            if field.value.text().is_none() && !field.value.is_null() {
-                errors.push(quotes_needed(
-                    &format!("{path}.{}", field.name),
-                    &field.value,
-                ));
-            }
+            errors.extend(no_text(&format!("{path}.{}", field.name), &field.value));
         }
     }
     errors
 }
 
-fn quotes_needed(path: &str, node: &Node) -> FieldError {
+/// What is wrong with a value that is neither text nor left out.
+fn no_text(path: &str, node: &Node) -> Option<FieldError> {
     let advice = match &node.tree {
+        Tree::Scalar(Value::String(_) | Value::Null) => return None,
         Tree::Scalar(value) => {
             let written = node.written.clone().unwrap_or_else(|| value.to_string());
             format!("; write it in quotes: \"{written}\"")
         }
         Tree::List(_) | Tree::Map(_) => String::new(),
     };
-    FieldError::new(
-        path,
-        format!("must be text, not {}{advice}", node.describe()),
-    )
+    let message = format!("must be text, not {}{advice}", node.describe());
+    Some(FieldError::new(path, message))
 }
 
 /// `IPAddressClaim default/web`, from what can be read of it.
@@ -132,19 +121,13 @@ pub(super) fn label(node: &Node, default_namespace: &str) -> String {
     }
     let metadata = |field: &str| text(node.get("metadata").and_then(|m| m.get(field)));
     let kind = text(node.get("kind"));
-    let namespaced = Kind::OFFERED
-        .iter()
-        .any(|k| Some(k.name()) == kind && k.namespaced());
+    let namespaced = kind.and_then(offered).is_some_and(Kind::namespaced);
     let namespace = metadata("namespace").or(namespaced.then_some(default_namespace));
     let name = metadata("name").map(|name| match namespace {
         Some(namespace) => format!("{namespace}/{name}"),
         None => name.to_owned(),
     });
-    kind.map(str::to_owned)
-        .into_iter()
-        .chain(name)
-        .collect::<Vec<_>>()
-        .join(" ")
+    Vec::from_iter(kind.into_iter().chain(name.as_deref())).join(" ")
 }
 
 /// What keeps namespace and name from being parts of a path.

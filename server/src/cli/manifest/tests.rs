@@ -361,12 +361,12 @@ fn a_file_without_an_object_is_reported() {
 
 #[test]
 fn a_file_that_cannot_be_read_is_reported() {
-    let found = load(
+    let (_, errors) = load(
         &[PathBuf::from("/nowhere/m.yaml")],
         "default",
         Check::Creation,
     );
-    let error = found[0].as_ref().unwrap_err().to_string();
+    let error = errors[0].to_string();
     assert!(
         error.starts_with("/nowhere/m.yaml: cannot be read: "),
         "{error}"
@@ -374,8 +374,8 @@ fn a_file_that_cannot_be_read_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("latin1.yaml");
     std::fs::write(&file, b"a: b\nc: \xe4\n").unwrap();
-    let found = load(std::slice::from_ref(&file), "default", Check::Creation);
-    let error = found[0].as_ref().unwrap_err().to_string();
+    let (_, errors) = load(std::slice::from_ref(&file), "default", Check::Creation);
+    let error = errors[0].to_string();
     assert!(error.ends_with("line 2 is not UTF-8 text"), "{error}");
 }
 
@@ -388,19 +388,17 @@ fn the_same_object_in_two_files_is_reported() {
     for file in &files {
         std::fs::write(file, GOOD).unwrap();
     }
-    let found = load(&files, "default", Check::Creation);
-    assert!(found[0].is_ok());
-    assert!(found[1].as_ref().unwrap_err().message.contains("a.yaml:4"));
+    let (documents, errors) = load(&files, "default", Check::Creation);
+    assert!(documents[0].file.ends_with("a.yaml"));
+    assert!(errors[0].to_string().contains("a.yaml:4 already"));
 }
 
 #[test]
 fn the_quickstart_is_good() {
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/quickstart.yaml");
-    let found = load(&[PathBuf::from(file)], "default", Check::Creation);
-    assert_eq!(found.len(), 9);
-    for document in found {
-        document.unwrap();
-    }
+    let (documents, errors) = load(&[PathBuf::from(file)], "default", Check::Creation);
+    assert!(errors.is_empty(), "{errors:?}");
+    assert_eq!(documents.len(), 9);
 }
 
 #[test]

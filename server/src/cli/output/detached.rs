@@ -25,15 +25,9 @@ impl Detached {
         let (end, ended) = mpsc::channel::<()>();
         thread::spawn(move || {
             let _end = end;
-            for text in waiting {
-                if stream
-                    .write_all(&text)
-                    .and_then(|()| stream.flush())
-                    .is_err()
-                {
-                    return;
-                }
-            }
+            let write = |text: Vec<u8>| stream.write_all(&text).and_then(|()| stream.flush());
+            // Whoever writes next learns of a failure.
+            let _ = waiting.into_iter().try_for_each(write);
         });
         Detached {
             texts: Some(texts),

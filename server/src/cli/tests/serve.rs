@@ -21,9 +21,8 @@ async fn what_was_refused_is_kept_for_the_end_of_the_process_and_said() {
     let manifest = file(&format!("{four}---\n{good}"));
     let files = [PathBuf::from(&manifest.path)];
     let documents = check(&files, "default", &mut bench.terminal).unwrap();
-    let applied = std::cell::Cell::new(None);
-    apply_documents(&bench.client, &documents, &applied, &mut bench.terminal).await;
-    assert_eq!(applied.get(), Some(Exit::Usage));
+    let applied = apply_documents(&bench.client, &documents, &mut bench.terminal).await;
+    assert_eq!(applied, Exit::Usage);
     bench.stored(&Key::claim("default", "good")).await;
     let err = bench.err.text();
     assert!(
@@ -39,8 +38,7 @@ async fn that_nobody_reads_the_reports_is_no_refusal() {
     let files = [PathBuf::from(&manifest.path)];
     let documents = check(&files, "default", &mut bench.terminal).unwrap();
     bench.terminal.close_output();
-    let applied = std::cell::Cell::new(None);
-    apply_documents(&bench.client, &documents, &applied, &mut bench.terminal).await;
-    assert_eq!(applied.get(), Some(Exit::Ok));
+    let applied = apply_documents(&bench.client, &documents, &mut bench.terminal).await;
+    assert_eq!(applied, Exit::Ok);
     bench.stored(&web()).await;
 }

@@ -24,7 +24,7 @@ use ipledger_drivers::range::{self, RangeDriver};
 use serde_json::{Value, json};
 use tokio::sync::watch as flag;
 
-use crate::cli::export::{Reading, at_one_moment};
+use crate::cli::export::of_store;
 use crate::clock::SystemClock;
 
 /// Long enough for a slow machine.
@@ -338,7 +338,7 @@ pub(super) fn names_claim(name: &str, uid: &str) -> Option<ClaimRef> {
 }
 
 pub(super) async fn objects(store: &Arc<dyn Store>) -> Vec<Object> {
-    at_one_moment(&Reading::Store(store.clone())).await.unwrap()
+    of_store(&**store).await.unwrap()
 }
 
 /// Asserts that two ledgers are the same in all that a store does not give itself: uids of claims
