@@ -13,8 +13,10 @@ mod objects;
 pub(super) mod provider;
 mod user;
 
+use std::ops::RangeBounds;
 use std::path::PathBuf;
 
+use clap::builder::RangedU64ValueParser;
 use clap::{Arg, Args, Parser, Subcommand};
 
 use super::output::{Format, ReportFormat};
@@ -23,7 +25,7 @@ pub(super) use bench::{Bench, BindSize, BlocksSize, GcSize, StoreSize};
 pub(super) use cluster::{AgentArgs, AssociationArgs, ClusterArgs, ControllerArgs, ServicesArgs};
 pub(super) use daily::{ClaimArgs, ReleaseArgs, ReserveArgs};
 pub(super) use exchange::{DnsArgs, ExportAs, InventoryArgs, InventoryFrom, dns_name};
-pub(super) use hammer::HammerArgs;
+pub(super) use hammer::{HammerArgs, HammerSize};
 pub(super) use ipam::{AssignArgs, GcArgs, Ipam};
 #[cfg(feature = "kube")]
 pub(super) use ledger::BindingArgs;
@@ -287,8 +289,13 @@ impl Command {
 }
 
 /// Reads a time to wait, in seconds. A clock cannot count to every number.
-fn seconds() -> clap::builder::RangedU64ValueParser {
+fn seconds() -> RangedU64ValueParser {
     clap::value_parser!(u64).range(..=u64::from(u32::MAX))
+}
+
+/// Reads a number within these bounds.
+fn count(within: impl RangeBounds<u64>) -> RangedU64ValueParser<usize> {
+    RangedU64ValueParser::new().range(within)
 }
 
 #[cfg(test)]

@@ -20,7 +20,8 @@ mod subject;
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use ipledger_core::blocks::Blocks;
@@ -28,6 +29,7 @@ use ipledger_core::runtime::{Informer, Progress};
 use ipledger_core::store::Store;
 #[cfg(feature = "kube")]
 use ipledger_store_kube::Cluster;
+use tokio::task::JoinSet;
 
 use super::args::{Bench, StoreArgs};
 use super::exit::CliError;
@@ -53,15 +55,12 @@ pub(super) async fn run(
             context,
             ..
         } if kubeconfig.is_some() => {
-            let place = cluster::Cluster::start(
-                Cluster {
-                    kubeconfig,
-                    context,
-                },
-                namespace,
-                size.addresses,
-            );
-            bind::bind_on(Arc::new(place.await?), size, terminal).await
+            let cluster = Cluster {
+                kubeconfig,
+                context,
+            };
+            let place = cluster::Cluster::start(cluster, namespace, size.addresses).await?;
+            bind::bind_on(Arc::new(place), size, terminal).await
         }
         Bench::Bind { size, tls, .. } => bind::bind(size, tls, terminal).await,
         #[cfg(feature = "kube")]
@@ -71,15 +70,11 @@ pub(super) async fn run(
             context,
             ..
         } if kubeconfig.is_some() => {
-            blocks::in_cluster(
-                Cluster {
-                    kubeconfig,
-                    context,
-                },
-                &size,
-                terminal,
-            )
-            .await
+            let cluster = Cluster {
+                kubeconfig,
+                context,
+            };
+            blocks::in_cluster(cluster, &size, terminal).await
         }
         Bench::Blocks { size, store, .. } => {
             on(store, async |subject| {
@@ -141,6 +136,40 @@ async fn with_blocks<T>(
     let informer = Informer::new(store.clone(), clock, progress, vec![blocks.clone()]);
     let done = informer.during(work(&blocks).map(Ok)).await;
     done.map_err(CliError::unavailable)?
+}
+
+/// Does pieces of work by their numbers, each caller in a task of its own, until all are done or the time is up.
+async fn share_out<T, F>(
+    callers: usize,
+    count: usize,
+    time: Duration,
+    work: impl Fn(usize) -> F + Send + Sync + 'static,
+) -> Result<Vec<T>, CliError>
+where
+    T: Send + 'static,
+    F: Future<Output = Result<T, CliError>> + Send,
+{
+    let (next, work) = (Arc::new(AtomicUsize::new(0)), Arc::new(work));
+    let (began, mut tasks) = (Instant::now(), JoinSet::new());
+    for _ in 0..callers {
+        let (next, work) = (Arc::clone(&next), Arc::clone(&work));
+        tasks.spawn(async move {
+            let mut done = Vec::new();
+            while began.elapsed() < time {
+                let n = next.fetch_add(1, Ordering::Relaxed);
+                if n >= count {
+                    break;
+                }
+                done.push(work(n).await?);
+            }
+            Ok::<_, CliError>(done)
+        });
+    }
+    let mut all = Vec::new();
+    while let Some(done) = tasks.join_next().await {
+        all.extend(done.map_err(std::io::Error::other)??);
+    }
+    Ok(all)
 }
 
 /// A line for each name and its value, which begins at column `width`.

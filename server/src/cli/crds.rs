@@ -7,11 +7,8 @@ use super::exit::CliError;
 use super::output::{Terminal, to_yaml};
 
 pub(super) fn run(terminal: &mut Terminal) -> Result<(), CliError> {
-    print(
-        "crds",
-        Kind::for_kubernetes().map(crd::definition),
-        terminal,
-    )
+    let definitions = Kind::for_kubernetes().map(crd::definition);
+    print("crds", definitions, terminal)
 }
 
 pub(super) fn policies(terminal: &mut Terminal) -> Result<(), CliError> {

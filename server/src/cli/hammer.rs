@@ -25,7 +25,7 @@ use futures::future::try_join_all;
 use ipledger_core::store::Store;
 use tokio::time::{Instant, sleep};
 
-use super::args::HammerArgs;
+use super::args::{HammerArgs, HammerSize};
 use super::exit::{CliError, Exit};
 use super::folder::Folder;
 #[cfg(feature = "kube")]
@@ -46,26 +46,6 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// Between two looks at that.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// How big a run is.
-struct Size {
-    nodes: usize,
-    callers: usize,
-    servers: usize,
-    time: Duration,
-    seed: u64,
-}
-
-/// What came of it.
-struct Outcome {
-    findings: Vec<Finding>,
-    took: Duration,
-    kills: usize,
-    requests: usize,
-    repeated: usize,
-    edits: usize,
-    most: usize,
-}
-
 /// Where the race is, and which processes are killed in it.
 struct Place {
     /// What it is, for people.
@@ -84,13 +64,7 @@ struct Place {
 /// # Errors
 /// Something was found; the servers do not start; there is no such store.
 pub(super) async fn run(args: HammerArgs, terminal: &mut Terminal) -> Result<(), CliError> {
-    let size = Size {
-        nodes: args.nodes,
-        callers: args.clients,
-        servers: args.servers,
-        time: Duration::from_secs(args.seconds),
-        seed: args.seed.unwrap_or_else(|| fastrand::u64(..)),
-    };
+    let size = args.size;
     #[cfg(feature = "kube")]
     if args.kubeconfig.is_some() {
         let cluster = ipledger_store_kube::Cluster {
@@ -125,7 +99,11 @@ pub(super) async fn run(args: HammerArgs, terminal: &mut Terminal) -> Result<(),
     }
 }
 
-async fn on(location: Location, size: &Size, terminal: &mut Terminal) -> Result<(), CliError> {
+async fn on(
+    location: Location,
+    size: &HammerSize,
+    terminal: &mut Terminal,
+) -> Result<(), CliError> {
     let ledger = Ledger::open(&location).await?;
     let place = Place {
         name: location.to_string(),
@@ -143,25 +121,19 @@ async fn on(location: Location, size: &Size, terminal: &mut Terminal) -> Result<
 #[cfg(feature = "kube")]
 async fn in_cluster(
     cluster: ipledger_store_kube::Cluster,
-    size: &Size,
+    size: &HammerSize,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
     let idle = IdleCluster::open(&cluster, site::NODES).await?;
-    let command = |words: &[&str]| {
-        let options = [
-            ("--kubeconfig", cluster.kubeconfig.clone().map(Into::into)),
-            ("--context", cluster.context.clone().map(OsString::from)),
-        ];
-        let options = options.into_iter();
-        let options = options.filter_map(|(name, value)| Some([name.into(), value?]));
-        let words = words.iter().map(OsString::from);
-        words.chain(options.flatten()).collect()
-    };
+    let options = [
+        ("--kubeconfig", cluster.kubeconfig.map(Into::into)),
+        ("--context", cluster.context.map(Into::into)),
+    ];
     let place = Place {
         name: "Kubernetes".to_owned(),
         store: idle.store(),
-        server: command(&["agent", "--all-nodes"]),
-        others: vec![command(&["collector"])],
+        server: served::command(&["agent", "--all-nodes"], &options),
+        others: vec![served::command(&["collector"], &options)],
         has_pods: false,
     };
     let result = race(&place, size, terminal).await;
@@ -169,53 +141,49 @@ async fn in_cluster(
     result
 }
 
-async fn race(place: &Place, size: &Size, terminal: &mut Terminal) -> Result<(), CliError> {
+async fn race(place: &Place, size: &HammerSize, terminal: &mut Terminal) -> Result<(), CliError> {
     let mut signals = Signals::new()?;
-    let seed = size.seed;
+    let seed = size.seed.unwrap_or_else(|| fastrand::u64(..));
     terminal.line(&format!(
         "seed {seed}: {} callers on {} nodes, {} servers on {}",
-        size.callers, size.nodes, size.servers, place.name
+        size.clients, size.nodes, size.servers, place.name
     ))?;
     // Whatever ends first, the servers end with it.
-    let outcome = tokio::select! {
+    let (summary, findings) = tokio::select! {
         biased;
         () = signals.next() => return Err(CliError::Reported(Exit::Interrupted)),
-        outcome = hammer(place, size) => outcome?,
+        outcome = hammer(place, size, seed) => outcome?,
     };
-    terminal.line(&format!(
-        "{} requests in {:.1} s, {} of them repetitions after an error; {} servers killed, {} changes of pools; \
-         at most {} addresses held at once",
-        outcome.requests,
-        outcome.took.as_secs_f64(),
-        outcome.repeated,
-        outcome.kills,
-        outcome.edits,
-        outcome.most,
-    ))?;
-    if outcome.findings.is_empty() {
+    terminal.line(&summary)?;
+    if findings.is_empty() {
         return terminal.line("the ledger says what the callers hold");
     }
-    for finding in &outcome.findings {
+    for finding in &findings {
         terminal.line(&format!("seed {seed}: {finding}"))?;
     }
     Err(CliError::Reported(Exit::Found))
 }
 
-async fn hammer(place: &Place, size: &Size) -> Result<Outcome, CliError> {
-    let mut random = Rng::with_seed(size.seed);
+/// What was done, in one line, and what was found.
+async fn hammer(
+    place: &Place,
+    size: &HammerSize,
+    seed: u64,
+) -> Result<(String, Vec<Finding>), CliError> {
+    let mut random = Rng::with_seed(seed);
     let fleet = Fleet::start(size.servers, &place.server, &place.others).await?;
     let site = Site::new(Arc::clone(&place.store), size.nodes, place.has_pods);
     let journal = RefCell::new(Journal::default());
     site.furnish(&mut random).await?;
-    let began = Instant::now();
-    let is_over = || began.elapsed() >= size.time || !journal.borrow().findings.is_empty();
+    let (began, time) = (Instant::now(), Duration::from_secs(size.seconds));
+    let is_over = || began.elapsed() >= time || !journal.borrow().findings.is_empty();
     let ground = Ground {
         fleet: &fleet,
         site: &site,
         journal: &journal,
     };
-    let callers = (0..size.callers)
-        .map(|number| Caller::new(ground, number, size.callers, random.fork()).live(&is_over));
+    let callers = (0..size.clients)
+        .map(|number| Caller::new(ground, number, size.clients, random.fork()).live(&is_over));
     let callers = try_join_all(callers.collect::<Vec<_>>());
     let (_, (), edits) = tokio::try_join!(
         callers,
@@ -235,14 +203,14 @@ async fn hammer(place: &Place, size: &Size) -> Result<Outcome, CliError> {
     if findings.is_empty() {
         findings.extend(site.close().await?);
     }
-    let most = journal.borrow().most;
-    Ok(Outcome {
-        findings,
-        took,
-        kills: fleet.kills.get(),
-        requests: fleet.requests.get(),
-        repeated: fleet.repeated.get(),
-        edits,
-        most,
-    })
+    let summary = format!(
+        "{} requests in {:.1} s, {} of them repetitions after an error; {} servers killed, {edits} changes of pools; \
+         at most {} addresses held at once",
+        fleet.requests.get(),
+        took.as_secs_f64(),
+        fleet.repeated.get(),
+        fleet.kills.get(),
+        journal.borrow().most,
+    );
+    Ok((summary, findings))
 }

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use ipledger_core::api::names::POOL_PROTECTION;
-use ipledger_core::api::{IPPool, IPPoolSpec, Kind, Object};
-use ipledger_core::store::{ListOptions, Part, Preconditions, Store, StoreError, StoreExt};
+use ipledger_core::api::{IPPool, Kind, Object};
+use ipledger_core::store::{ListOptions, Part, Preconditions, Store, StoreExt};
 use ipledger_store_kube::{Cluster, KubeStore};
 
-use super::exit::CliError;
+use super::exit::{CliError, or_gone};
 use crate::kubernetes;
 
-/// What blocks consist of. What others refer to goes last.
-const KINDS: [Kind; 5] = [
+/// Nodes, and what blocks consist of. What others refer to goes last.
+const KINDS: [Kind; 6] = [
+    Kind::Node,
     Kind::IPHolder,
     Kind::IPBlock,
     Kind::IPPool,
@@ -35,7 +36,7 @@ impl IdleCluster {
         prefix: &'static str,
     ) -> Result<IdleCluster, CliError> {
         let store = kubernetes::open(cluster, "ipledger-test").await?;
-        for kind in [Kind::Node].into_iter().chain(KINDS) {
+        for kind in KINDS {
             let all = store.list(kind, &ListOptions::default()).await?;
             let mut all = all.items.iter();
             let is_real = |name: &str| kind == Kind::Node && !name.starts_with(prefix);
@@ -58,7 +59,7 @@ impl IdleCluster {
     /// # Errors
     /// The cluster does not answer.
     pub(super) async fn clear(&self) -> Result<(), CliError> {
-        for kind in [Kind::Node].into_iter().chain(KINDS) {
+        for kind in KINDS {
             let all = self.store.list(kind, &ListOptions::default()).await?;
             for object in all.items.iter().filter(|object| self.is_ours(object)) {
                 let key = object.key();
@@ -67,12 +68,9 @@ impl IdleCluster {
                         pool.metadata.remove_finalizer(POOL_PROTECTION);
                         true
                     };
-                    let freed = self
-                        .store
-                        .update_with::<IPPoolSpec, _>(&key, Part::Main, free);
-                    gone_or(freed.await)?;
+                    or_gone(self.store.update_with(&key, Part::Main, free).await)?;
                 }
-                gone_or(self.store.delete(&key, &Preconditions::default()).await)?;
+                or_gone(self.store.delete(&key, &Preconditions::default()).await)?;
             }
         }
         Ok(())
@@ -85,12 +83,5 @@ impl IdleCluster {
             _ => Some(object.metadata.name.as_str()),
         };
         object.kind == Kind::IPAMConfig || name.is_some_and(|name| name.starts_with(self.prefix))
-    }
-}
-
-fn gone_or<T>(done: Result<T, StoreError>) -> Result<(), CliError> {
-    match done {
-        Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
-        Err(e) => Err(e.into()),
     }
 }

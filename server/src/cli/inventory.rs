@@ -127,12 +127,10 @@ async fn snapshot(client: &Client) -> Result<Ledger, ClientError> {
         .values()
         .fold(RangeSet::new(), |all, one| all.union(&one.ranges()));
     let pools = client.all::<IPPoolSpec>().await?;
-    let pools = pools.values().map(|pool| {
-        (
-            pool.metadata.name.clone(),
-            overlap::assignable(pool).subtract(&reserved),
-        )
-    });
+    let offered = |pool| overlap::assignable(pool).subtract(&reserved);
+    let pools = pools
+        .values()
+        .map(|pool| (pool.metadata.name.clone(), offered(pool)));
     Ok(Ledger {
         pools: pools.collect(),
         classes: client.all().await?,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ipledger_drivers::provider::{Options, Provider};
 
-use super::args::provider::{ProviderArgs, ProviderDriver, RestArgs};
+use super::args::provider::{ProviderArgs, ProviderDriver};
 use super::controller;
 use super::exit::CliError;
 use super::output::Terminal;
@@ -24,14 +24,7 @@ pub(super) async fn run(which: ProviderDriver, terminal: &mut Terminal) -> Resul
 }
 
 async fn open(which: ProviderDriver) -> Result<(Arc<dyn Provider>, ProviderArgs), String> {
-    let (
-        dialect,
-        RestArgs {
-            url,
-            api_token_file,
-            driver,
-        },
-    ) = match which {
+    let (dialect, args) = match which {
         #[cfg(feature = "aws")]
         ProviderDriver::Aws { account, driver } => {
             let ec2 = crate::providers::ec2::Ec2::new(account.region, account.endpoint_url);
@@ -40,5 +33,6 @@ async fn open(which: ProviderDriver) -> Result<(Arc<dyn Provider>, ProviderArgs)
         ProviderDriver::Nautobot(args) => (Dialect::Nautobot, args),
         ProviderDriver::Netbox(args) => (Dialect::NetBox, args),
     };
-    Ok((Arc::new(Ipam::new(dialect, &url, api_token_file)?), driver))
+    let ipam = Ipam::new(dialect, &args.url, args.api_token_file)?;
+    Ok((Arc::new(ipam), args.driver))
 }

@@ -2,17 +2,15 @@
 
 use std::ffi::OsString;
 use std::io::{BufRead, BufReader};
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use super::LOG_ENV;
 use super::exit::CliError;
-use crate::ledger::{EtcdLocation, Location};
+use crate::ledger::Location;
 
 /// The process ends with this value.
 pub(super) struct Served {
     process: Child,
-    /// Kept open: the server may have more to say.
-    _output: Option<BufReader<ChildStdout>>,
     url: String,
 }
 
@@ -29,20 +27,19 @@ impl Served {
             // Warnings are about what is done to it.
             command.env(LOG_ENV, "error");
         }
-        let mut process = command.spawn()?;
-        let output = process.stdout.take().map(BufReader::new);
         let mut server = Served {
-            process,
-            _output: None,
+            process: command.spawn()?,
             url: String::new(),
         };
+        let output = server.process.stdout.take();
+        let mut output = BufReader::new(output.ok_or_else(|| failed("has no output"))?);
         let first_line = tokio::task::spawn_blocking(move || {
-            let (mut output, mut line) = (output, String::new());
-            let read = output.as_mut().map(|output| output.read_line(&mut line));
-            read.transpose().map(|_| (output, line))
+            let mut line = String::new();
+            output.read_line(&mut line).map(|_| (output, line))
         });
-        let line;
-        (server._output, line) = first_line.await.map_err(std::io::Error::other)??;
+        let (output, line) = first_line.await.map_err(std::io::Error::other)??;
+        // Kept open: the server may have more to say.
+        server.process.stdout = Some(output.into_inner());
         let mut words = line.split_whitespace();
         let url = words.find(|word| word.starts_with("http"));
         let url = url.ok_or_else(|| failed("does not say where it serves"))?;
@@ -76,36 +73,30 @@ pub(super) fn failed(what: &str) -> CliError {
 
 /// The command that serves a ledger.
 pub(super) fn serve(ledger: &Location) -> Vec<OsString> {
-    let serve = OsString::from("serve");
-    [serve].into_iter().chain(arguments(ledger)).collect()
+    let etcd = match ledger {
+        Location::File(file) => return command(&["serve"], &[("--db", Some(file.into()))]),
+        Location::Etcd(etcd) => etcd.clone(),
+    };
+    let (certificate, key) = etcd.identity.unzip();
+    let options = [
+        ("--store", Some(etcd.url.into())),
+        ("--store-ca", etcd.ca.map(Into::into)),
+        ("--store-cert", certificate.map(Into::into)),
+        ("--store-key", key.map(Into::into)),
+        ("--store-user", etcd.user.map(Into::into)),
+        ("--store-password-file", etcd.password_file.map(Into::into)),
+    ];
+    command(&["serve"], &options)
 }
 
-/// The options of `serve` that name a ledger.
-fn arguments(ledger: &Location) -> Vec<OsString> {
-    let EtcdLocation {
-        url,
-        ca,
-        identity,
-        user,
-        password_file,
-    } = match ledger {
-        Location::File(file) => return vec!["--db".into(), file.into()],
-        Location::Etcd(etcd) => etcd,
-    };
-    let identity = identity.as_ref();
-    let options: [(&str, Option<OsString>); 6] = [
-        ("--store", Some(url.into())),
-        ("--store-ca", ca.as_ref().map(Into::into)),
-        ("--store-cert", identity.map(|(own, _)| own.into())),
-        ("--store-key", identity.map(|(_, key)| key.into())),
-        ("--store-user", user.as_ref().map(Into::into)),
-        (
-            "--store-password-file",
-            password_file.as_ref().map(Into::into),
-        ),
-    ];
+/// These words, and those of the options that have a value.
+pub(super) fn command(words: &[&str], options: &[(&str, Option<OsString>)]) -> Vec<OsString> {
     let given = options
-        .into_iter()
-        .filter_map(|(name, value)| Some([name.into(), value?]));
-    given.flatten().collect()
+        .iter()
+        .filter_map(|(name, value)| Some([name.into(), value.clone()?]));
+    words
+        .iter()
+        .map(Into::into)
+        .chain(given.flatten())
+        .collect()
 }

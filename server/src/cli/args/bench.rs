@@ -1,12 +1,10 @@
 //! The options of `ipledger bench`.
 
-use std::ops::RangeBounds;
 use std::path::PathBuf;
 
-use clap::builder::RangedU64ValueParser;
 use clap::{Args, Subcommand, value_parser};
 
-use super::StoreArgs;
+use super::{StoreArgs, count};
 use crate::cli::bench::Source;
 
 #[derive(Debug, Subcommand)]
@@ -158,9 +156,4 @@ pub(in crate::cli) struct StoreSize {
     /// for temporary files]
     #[arg(long, value_name = "FOLDER")]
     pub(in crate::cli) dir: Option<PathBuf>,
-}
-
-/// Reads a number within these bounds.
-fn count(within: impl RangeBounds<u64>) -> RangedU64ValueParser<usize> {
-    RangedU64ValueParser::new().range(within)
 }

@@ -85,16 +85,9 @@ async fn list(server: &Served) -> Result<String, CliError> {
     let resident = || machine::resident(server.id()).unwrap_or_default();
     let (before, began) = (resident(), Instant::now());
     let kind = Kind::IPAddress;
-    let answer = get(&format!(
-        "{}{}/{}",
-        server.url(),
-        kind.api_path(),
-        kind.plural()
-    ))
-    .await;
-    let mut answer = answer
-        .and_then(reqwest::Response::error_for_status)
-        .map_err(CliError::unavailable)?;
+    let url = format!("{}{}/{}", server.url(), kind.api_path(), kind.plural());
+    let answer = get(&url).await.and_then(|answer| answer.error_for_status());
+    let mut answer = answer.map_err(CliError::unavailable)?;
     let (mut bytes, mut most) = (0, before);
     while let Some(piece) = answer.chunk().await.map_err(CliError::unavailable)? {
         bytes += piece.len();

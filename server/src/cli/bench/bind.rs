@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -13,7 +12,6 @@ use ipledger_core::api::{
 };
 use ipledger_core::net::{Family, Ip};
 use serde_json::json;
-use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::machine;
@@ -21,6 +19,7 @@ use super::place::{Objects, Place, Standalone, counts_at_rest};
 use crate::cli::args::BindSize;
 use crate::cli::exit::CliError;
 use crate::cli::output::Terminal;
+use crate::cli::reserve::record;
 use crate::serve::Counts;
 
 /// A run that has not come to its end by then is given up.
@@ -53,14 +52,12 @@ pub(in crate::cli) async fn bind(
 }
 
 /// Measures in this place, and closes it: in a Kubernetes cluster, all that was made is deleted in the end.
-pub(super) async fn bind_on<P: Place + 'static>(
-    place: Arc<P>,
+pub(super) async fn bind_on(
+    place: Arc<dyn Place>,
     size: BindSize,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    let shared: Arc<dyn Place> = place.clone();
-    let report = tokio::time::timeout(PATIENCE, run(size, &shared)).await;
-    drop(shared);
+    let report = tokio::time::timeout(PATIENCE, run(size, &place)).await;
     if let Ok(Ok(report)) = &report {
         terminal.print(report)?;
     }
@@ -72,47 +69,39 @@ pub(super) async fn bind_on<P: Place + 'static>(
 }
 
 async fn run(size: BindSize, place: &Arc<dyn Place>) -> Result<String, CliError> {
-    let (first, length) = place.network();
+    let names = place.names();
+    let (prefix, (first, length)) = (&names.prefix, names.network);
     let room = (1_u64 << (32 - length)) - 2;
     if u64::from(size.claims) + u64::from(size.spare) > room {
         return Err(CliError::Usage(format!(
             "there are only {room} addresses in {first}/{length}"
         )));
     }
-    let class = IPAddressClass {
-        spec: ipledger_core::api::IPAddressClassSpec {
-            provisioner: match size.addresses {
-                Source::Range => ipledger_drivers::range::NAME.to_owned(),
-                Source::Static => "example.com/none".to_owned(),
-            },
-            reclaim_policy: ReclaimPolicy::Delete,
-            parameters: Some(json!({"addresses": [format!("{first}/{length}")]})),
-            extra: Extra::new(),
-        },
-        ..Resource::named("", place.prefix())
+    let (provisioner, asked_for) = match size.addresses {
+        Source::Range => (ipledger_drivers::range::NAME, 0),
+        Source::Static => ("example.com/none", size.claims),
     };
+    let mut class = IPAddressClass::named("", prefix);
+    class.spec.provisioner = provisioner.to_owned();
+    class.spec.reclaim_policy = ReclaimPolicy::Delete;
+    class.spec.parameters = Some(json!({"addresses": [format!("{first}/{length}")]}));
     place.create(&object(&class)?).await?;
-    let asked_for = match size.addresses {
-        Source::Range => 0,
-        Source::Static => size.claims,
-    };
+
     make_addresses(size, asked_for, place).await?;
     // The last writes for these are counted after a watch tells of them.
     let before = counts_at_rest(&**place).await;
     let claims = place.follow(Kind::IPAddressClaim, "Bound").await?;
     let start = Instant::now();
-    let maker = Arc::clone(place);
+    let (namespace, class) = (names.namespace, prefix.clone());
     let created = create_all(size.claims, (size.callers, size.rate), place, move |n| {
-        let name = format!("{}-{n:07}", maker.prefix());
-        let mut claim = IPAddressClaim::named(maker.namespace(), &name);
-        claim.spec.class_name = maker.prefix().to_owned();
+        let mut claim = IPAddressClaim::named(&namespace, &format!("{class}-{n:07}"));
+        claim.spec.class_name.clone_from(&class);
         object(&claim)
     });
-    let prefix = place.prefix();
     let bound = until(claims, size.claims, move |object| {
         let claim = IPAddressClaim::from_object(object).ok()?;
         let is_bound = claim.phase() == Some(ClaimPhase::Bound);
-        (is_bound && claim.spec.class_name == prefix).then_some(claim.metadata.name)
+        (is_bound && claim.spec.class_name == *prefix).then_some(claim.metadata.name)
     });
     let (created, bound) = tokio::try_join!(created, bound)?;
     let took = start.elapsed();
@@ -123,7 +112,7 @@ async fn run(size: BindSize, place: &Arc<dyn Place>) -> Result<String, CliError>
     latencies.sort();
     // The stamp of the last claims comes after they are bound.
     let after = counts_at_rest(&**place).await;
-    Ok(table(size, &place.name(), took, &latencies, before, after))
+    Ok(table(size, &names.store, took, &latencies, before, after))
 }
 
 /// Makes free addresses and waits until all can be bound: those of the claims, and the spare ones, which
@@ -135,28 +124,23 @@ async fn make_addresses(
 ) -> Result<(), CliError> {
     let count = asked_for + size.spare;
     let addresses = place.follow(Kind::IPAddress, "Available").await?;
-    let first = u32::from(place.network().0) + 1;
-    let maker = Arc::clone(place);
+    let names = place.names();
+    let (first, class) = (u32::from(names.network.0) + 1, names.prefix.clone());
     let made = create_all(count, (size.callers, None), place, move |n| {
         let ip = Ip::from_number(Family::V4, u128::from(first + n));
         let ip = ip.ok_or_else(|| CliError::Usage(format!("there is no address {n}")))?;
-        let mut address = IPAddress::named("", &ip.object_name());
-        address.spec.address = ip.to_string();
-        address.spec.class_name = match n < asked_for {
-            true => maker.prefix().to_owned(),
-            false => format!("{}-spare", maker.prefix()),
-        };
+        let spare = if n < asked_for { "" } else { "-spare" };
+        let mut address = record(ip, &format!("{class}{spare}"));
         address.spec.source = Some(AddressSource {
             from_class: Some(Extra::new()),
             ..AddressSource::default()
         });
         object(&address)
     });
-    let prefix = place.prefix();
     let available = until(addresses, count, move |object| {
         let address = IPAddress::from_object(object).ok()?;
         let available = address.phase() == Some(AddressPhase::Available);
-        let is_ours = address.spec.class_name.starts_with(prefix);
+        let is_ours = address.spec.class_name.starts_with(&names.prefix);
         (available && is_ours).then_some(address.metadata.name)
     });
     tokio::try_join!(made, available)?;
@@ -189,35 +173,21 @@ async fn create_all(
     place: &Arc<dyn Place>,
     make: impl Fn(u32) -> Result<Object, CliError> + Send + Sync + 'static,
 ) -> Result<Vec<(String, Instant)>, CliError> {
-    let (next, make) = (Arc::new(AtomicU32::new(0)), Arc::new(make));
-    let began = Instant::now();
-    let mut tasks = JoinSet::new();
-    for _ in 0..callers.max(1) {
-        let (place, next, make) = (Arc::clone(place), Arc::clone(&next), Arc::clone(&make));
-        tasks.spawn(async move {
-            let mut sent = Vec::new();
-            loop {
-                let n = next.fetch_add(1, Relaxed);
-                if n >= count {
-                    return Ok::<_, CliError>(sent);
-                }
-                let object = make(n)?;
-                let mut at = Instant::now();
-                if let Some(rate) = rate {
-                    // What is late because others took long has waited, too.
-                    at = began + Duration::from_secs_f64(f64::from(n) / f64::from(rate.max(1)));
-                    tokio::time::sleep_until(at).await;
-                }
-                place.create(&object).await?;
-                sent.push((object.metadata.name, at));
+    let (place, began) = (Arc::clone(place), Instant::now());
+    let create = move |n: usize| {
+        let (place, object) = (Arc::clone(&place), make(n as u32));
+        async move {
+            let (object, mut at) = (object?, Instant::now());
+            if let Some(rate) = rate {
+                // What is late because others took long has waited, too.
+                at = began + Duration::from_secs_f64(n as f64 / f64::from(rate));
+                tokio::time::sleep_until(at).await;
             }
-        });
-    }
-    let mut all = Vec::new();
-    while let Some(sent) = tasks.join_next().await {
-        all.extend(sent.map_err(std::io::Error::other)??);
-    }
-    Ok(all)
+            place.create(&object).await?;
+            Ok((object.metadata.name, at))
+        }
+    };
+    super::share_out(callers as usize, count as usize, Duration::MAX, create).await
 }
 
 fn table(

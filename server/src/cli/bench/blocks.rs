@@ -7,9 +7,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt, stream};
-use ipledger_core::api::{
-    IPBlock, IPBlockSpec, IPHolder, IPHolderSpec, IPPool, Key, Kind, Node, PoolRef,
-};
+use ipledger_core::api::{IPBlock, IPHolder, IPHolderSpec, IPPool, Key, Kind, Node, PoolRef};
 use ipledger_core::blocks::{Assign, Blocks, Release, Request};
 use ipledger_core::net::{Family, IpRange};
 use ipledger_core::store::{Part, ReadAt, Store, StoreError, StoreExt};
@@ -186,20 +184,18 @@ pub(super) async fn furnish(
     for node in (0..nodes).map(name) {
         register(store, &node).await?;
     }
-    let other = |other: usize| {
-        let pool = PoolRef {
-            name: pool.metadata.name.clone(),
-            uid: pool.uid().to_owned(),
-            ..PoolRef::default()
-        };
-        async move {
-            let name = format!("{NODES}other-{other}");
-            register(store, &name).await?;
-            for number in 0..BLOCKS {
-                take(store, &name, &pool, other * BLOCKS + number).await?;
-            }
-            Ok::<_, CliError>(())
+    let pool = PoolRef {
+        name: pool.metadata.name.clone(),
+        uid: pool.uid().to_owned(),
+        ..PoolRef::default()
+    };
+    let other = async |other: usize| {
+        let name = format!("{NODES}other-{other}");
+        register(store, &name).await?;
+        for number in 0..BLOCKS {
+            take(store, &name, &pool, other * BLOCKS + number).await?;
         }
+        Ok::<_, CliError>(())
     };
     let others = stream::iter((0..others).map(other));
     others.buffer_unordered(WRITERS).try_collect().await
@@ -217,12 +213,9 @@ async fn take(
         return Ok(());
     };
     let mut block = IPBlock::named("", &IPBlock::name_of(cidr));
-    block.spec = IPBlockSpec {
-        cidr: cidr.to_string(),
-        pool: pool.clone(),
-        holder: node.to_owned(),
-        ..IPBlockSpec::default()
-    };
+    block.spec.cidr = cidr.to_string();
+    block.spec.pool = pool.clone();
+    block.spec.holder = node.to_owned();
     store.create_resource(&block).await?;
     Ok(())
 }

@@ -7,17 +7,16 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::{StreamExt, TryStreamExt};
-use ipledger_core::api::{IPAddressClaim, Key, Kind, Object};
+use ipledger_core::api::{IPAddressClaim, Kind, Object};
 use ipledger_core::store::{
-    FieldSelector, ListOptions, Preconditions, ReadAt, Store, StoreError, StoreExt, WatchEvent,
-    WatchFrom, WatchOptions,
+    FieldSelector, ListOptions, Preconditions, ReadAt, Store, StoreExt, WatchEvent, WatchFrom,
+    WatchOptions,
 };
 use ipledger_store_kube::{Cluster as Kubeconfig, KubeStore};
-use uuid::Uuid;
 
 use super::bind::Source;
-use super::place::{Objects, Place};
-use crate::cli::exit::CliError;
+use super::place::{Names, Objects, Place};
+use crate::cli::exit::{CliError, or_gone};
 use crate::kubernetes::{self, BINDING_CORE, ControllerOptions, RANGE_DRIVER, Settings};
 use crate::serve::{Counts, Server};
 
@@ -52,8 +51,7 @@ impl Cluster {
         namespace: &str,
         source: Source,
     ) -> Result<Cluster, CliError> {
-        let suffix = Uuid::new_v4().simple().to_string();
-        let prefix = format!("bench-{}", suffix.get(..8).unwrap_or(&suffix));
+        let prefix = format!("bench-{:08x}", fastrand::u32(..));
         let store = kubernetes::open(&cluster, "ipledger-bench").await?;
         refuse_another_core(&store, namespace, &prefix).await?;
         let start = |component| {
@@ -108,14 +106,9 @@ impl Cluster {
             let ours = page.items.iter().filter(|o| is_ours(o));
             found += ours.clone().count();
             let going = ours.filter(|o| !o.metadata.is_deleting()).map(Object::key);
-            let going: Vec<Key> = going.collect();
-            futures::stream::iter(going)
-                .map(|key| async move {
-                    match self.store.delete(&key, &Preconditions::default()).await {
-                        Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
-                        Err(e) => Err(CliError::from(e)),
-                    }
-                })
+            let any = &Preconditions::default();
+            futures::stream::iter(Vec::from_iter(going))
+                .map(|key| async move { or_gone(self.store.delete(&key, any).await) })
                 .buffer_unordered(AT_ONCE)
                 .try_collect::<()>()
                 .await?;
@@ -151,21 +144,14 @@ fn is_marked(object: &Object) -> bool {
 
 #[async_trait]
 impl Place for Cluster {
-    fn name(&self) -> String {
-        "kubernetes".to_owned()
-    }
-
-    fn namespace(&self) -> &str {
-        &self.namespace
-    }
-
-    /// What RFC 2544 sets aside for measurements, because addresses of the cluster have names, too.
-    fn network(&self) -> (Ipv4Addr, u8) {
-        (Ipv4Addr::new(198, 18, 0, 0), 15)
-    }
-
-    fn prefix(&self) -> &str {
-        &self.prefix
+    fn names(&self) -> Names {
+        Names {
+            store: "kubernetes".to_owned(),
+            namespace: self.namespace.clone(),
+            prefix: self.prefix.clone(),
+            // What RFC 2544 sets aside for measurements, because addresses of the cluster have names, too.
+            network: (Ipv4Addr::new(198, 18, 0, 0), 15),
+        }
     }
 
     async fn create(&self, object: &Object) -> Result<(), CliError> {

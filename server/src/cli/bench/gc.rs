@@ -56,10 +56,8 @@ type Lines = Vec<(&'static str, String)>;
 
 /// Looks through many addresses whose pods all live.
 async fn look(nodes: usize) -> Lines {
-    let (store, clock) = (
-        Arc::new(MemoryStore::default()),
-        Arc::new(SystemClock::new()),
-    );
+    let store = Arc::new(MemoryStore::default());
+    let clock = Arc::new(SystemClock::new());
     let collector = Collector::new(store, clock, Progress::new(), Arc::new(LogEvents));
     let resident = || machine::resident(std::process::id()).unwrap_or_default();
     let before = resident();
@@ -122,10 +120,8 @@ fn workloads(number: usize) -> Vec<Typed> {
             ips: vec![ip],
             attributes: attributes.into_iter().collect(),
         };
-        record
-            .spec
-            .allocations
-            .insert(format!("container-{held}"), allocation);
+        let handle = format!("container-{held}");
+        record.spec.allocations.insert(handle, allocation);
         all.push(Typed::from(pod));
     }
     all.push(Typed::from(record));
@@ -212,13 +208,7 @@ async fn run_collector(store: &Arc<dyn Store>, gone: usize) -> Result<(), CliErr
     );
     let informer = Informer::new(store.clone(), clock, progress, vec![controller.clone()]);
     let done = async {
-        let released = || {
-            collector
-                .tallies()
-                .values()
-                .map(|t| t.reclaimed)
-                .sum::<u64>()
-        };
+        let released = || -> u64 { collector.tallies().values().map(|t| t.reclaimed).sum() };
         while released() < (gone * LEFT) as u64 || collector.records() > CALLERS {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }

@@ -21,21 +21,23 @@ use crate::serve::{Counts, ServeOptions, Server};
 /// The states of objects, as they come.
 pub(super) type Objects = BoxStream<'static, Result<Object, CliError>>;
 
+/// What things are called in a place.
+pub(super) struct Names {
+    /// What is measured, for people.
+    pub(super) store: String,
+    /// The namespace of the claims.
+    pub(super) namespace: String,
+    /// The name of the class, which those of the claims begin with.
+    pub(super) prefix: String,
+    /// The first address of those that are bound, in a network of their own.
+    pub(super) network: (Ipv4Addr, u8),
+}
+
 /// A ledger with controllers of this process at work on it. What it does for a tenant is done as a
 /// tenant would do it.
 #[async_trait]
 pub(super) trait Place: Send + Sync {
-    /// What is measured, for people.
-    fn name(&self) -> String;
-
-    /// The namespace of the claims.
-    fn namespace(&self) -> &str;
-
-    /// The first address of those that are bound, in a network of their own.
-    fn network(&self) -> (Ipv4Addr, u8);
-
-    /// What the names of the class and the claims begin with.
-    fn prefix(&self) -> &str;
+    fn names(&self) -> Names;
 
     /// Writes the object.
     async fn create(&self, object: &Object) -> Result<(), CliError>;
@@ -99,21 +101,14 @@ impl Standalone {
 
 #[async_trait]
 impl Place for Standalone {
-    fn name(&self) -> String {
+    fn names(&self) -> Names {
         let tls = self.server.kubeconfig().map_or("", |_| ", over TLS");
-        format!("sqlite, synchronous=FULL{tls}")
-    }
-
-    fn namespace(&self) -> &str {
-        "bench"
-    }
-
-    fn network(&self) -> (Ipv4Addr, u8) {
-        (Ipv4Addr::new(10, 0, 0, 0), 8)
-    }
-
-    fn prefix(&self) -> &str {
-        "bench"
+        Names {
+            store: format!("sqlite, synchronous=FULL{tls}"),
+            namespace: "bench".to_owned(),
+            prefix: "bench".to_owned(),
+            network: (Ipv4Addr::new(10, 0, 0, 0), 8),
+        }
     }
 
     async fn create(&self, object: &Object) -> Result<(), CliError> {

@@ -75,16 +75,11 @@ impl Probe for Queue {
 
 async fn drain(mut connection: SqliteConnection, mut rows: mpsc::Receiver<Waiting>) {
     let mut revision = 1;
-    while let Some(first) = rows.recv().await {
-        let mut batch = vec![first];
-        while batch.len() < MAX_BATCH
-            && let Ok(next) = rows.try_recv()
-        {
-            batch.push(next);
-        }
+    let mut batch = Vec::new();
+    while rows.recv_many(&mut batch, MAX_BATCH).await > 0 {
         let written = write(&mut connection, &batch, &mut revision).await;
         let written = written.map_err(|e| e.to_string());
-        for (_, reply) in batch {
+        for (_, reply) in batch.drain(..) {
             // Whoever has gone does not want to know.
             let _ = reply.send(written.clone());
         }

@@ -1,12 +1,11 @@
 //! `ipledger bench start`: how long a server takes until it works on a ledger with many addresses, and how
 //! much memory it has then.
 
-use std::fmt::Write as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt, TryStreamExt, stream};
-use ipledger_core::api::{AddressPhase, IPAddress, IPAddressClass, names};
+use ipledger_core::api::{AddressPhase, IPAddressClass, names};
 use ipledger_core::net::{Family, Ip};
 use ipledger_core::store::{Part, Store, StoreError, StoreExt};
 use ipledger_store_sqlite::{Options, SqliteStore};
@@ -15,6 +14,7 @@ use super::machine;
 use crate::cli::exit::CliError;
 use crate::cli::folder::Folder;
 use crate::cli::output::Terminal;
+use crate::cli::reserve::record;
 use crate::cli::served::{self, Served, failed};
 use crate::http::get;
 use crate::ledger::Location;
@@ -39,22 +39,19 @@ pub(in crate::cli) async fn start(addresses: u32, terminal: &mut Terminal) -> Re
     let at_rest = began.elapsed();
     let resident = machine::resident(server.id());
     drop(server);
-    let mut table = String::new();
     let memory = resident.map_or("unknown".to_owned(), |bytes| {
         let each = bytes / u64::from(addresses);
         format!("{} MiB, {each} bytes an address", bytes >> 20)
     });
-    for (name, value) in [
+    let rows = [
         ("free addresses", addresses.to_string()),
         ("store", "sqlite".to_owned()),
         ("cores", machine::cores().to_string()),
         ("ready after", format!("{:.2} s", ready.as_secs_f64())),
         ("at rest after", format!("{:.2} s", at_rest.as_secs_f64())),
         ("resident memory", memory),
-    ] {
-        let _ = writeln!(table, "{name:<26}{value}");
-    }
-    terminal.print(&table)
+    ];
+    terminal.print(&super::facts(26, rows))
 }
 
 /// Whether these metrics say that no controller has work.
@@ -78,8 +75,7 @@ pub(super) async fn fill(file: &Path, addresses: u32) -> Result<(), CliError> {
         ..Options::default()
     };
     let store = SqliteStore::open(file, &options).await?;
-    let mut class = IPAddressClass::default();
-    class.metadata.name = "bench".to_owned();
+    let mut class = IPAddressClass::named("", "bench");
     class.spec.provisioner = "none.example.com".to_owned();
     store.create_resource(&class).await?;
     let written = ips(addresses).map(|ip| write(&store, ip));
@@ -90,11 +86,8 @@ pub(super) async fn fill(file: &Path, addresses: u32) -> Result<(), CliError> {
 }
 
 async fn write(store: &SqliteStore, ip: Ip) -> Result<(), StoreError> {
-    let mut address = IPAddress::default();
-    address.metadata.name = ip.object_name();
+    let mut address = record(ip, "bench");
     address.metadata.add_finalizer(names::ADDRESS_PROTECTION);
-    address.spec.address = ip.to_string();
-    address.spec.class_name = "bench".to_owned();
     let mut address = store.create_resource(&address).await?;
     address.status.get_or_insert_default().phase = Some(AddressPhase::Available);
     store.update(address.to_object()?, Part::Status).await?;

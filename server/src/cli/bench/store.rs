@@ -2,19 +2,16 @@
 //! same rows cost without the store.
 
 use std::collections::HashMap;
-use std::future::Future;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::StreamExt;
+use futures::{StreamExt, TryFutureExt};
 use ipledger_core::api::{Kind, Object, ObjectMeta, Timestamp};
 use ipledger_core::net::{Family, Ip};
 use ipledger_core::store::{
     Part, Revision, Store, StoreError, WatchEvent, WatchFrom, WatchOptions,
 };
 use serde_json::{Map, json};
-use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::machine;
@@ -54,8 +51,7 @@ pub(super) async fn measure(
     }
     for writers in &size.writers {
         let folder = Folder::within(outer.path(), "run")?;
-        let measured = run(subject, &folder, *writers, size.writes).await?;
-        terminal.print(&measured.line(*writers))?;
+        terminal.print(&run(subject, &folder, *writers, size.writes).await?)?;
     }
     Ok(())
 }
@@ -74,43 +70,13 @@ fn watched(writes: usize) -> usize {
     writes.div_ceil(4)
 }
 
-struct Measured {
-    creates: Rate,
-    updates: Rate,
-    events: Events,
-    raw_creates: Rate,
-    raw_updates: Rate,
-}
-
-impl Measured {
-    fn line(&self, writers: usize) -> String {
-        let part = |ours: &Rate, alone: &Rate| {
-            format!(
-                "{:>9.0} {:>7.2} {:>7.2} {:>6.0} ({:>3.0} %)",
-                ours.a_second(),
-                milliseconds(&ours.each, 50),
-                milliseconds(&ours.each, 99),
-                alone.a_second(),
-                100.0 * ours.a_second() / alone.a_second()
-            )
-        };
-        format!(
-            "{writers:>7} | {} | {} | {:>5.2} {:>6.2} {:>7.2}\n",
-            part(&self.creates, &self.raw_creates),
-            part(&self.updates, &self.raw_updates),
-            milliseconds(&self.events.after_write, 50),
-            milliseconds(&self.events.after_write, 99),
-            milliseconds(&self.events.after_answer, 99),
-        )
-    }
-}
-
+/// One line of the table.
 async fn run(
     subject: &dyn Subject,
     folder: &Folder,
     writers: usize,
     writes: usize,
-) -> Result<Measured, CliError> {
+) -> Result<String, CliError> {
     let ours = Arc::new(Ledger {
         store: subject.open(folder.path()).await?,
         objects: (0..writes).map(|_| Mutex::default()).collect(),
@@ -128,13 +94,14 @@ async fn run(
     let updates = each(&ours, writers, creates.done(), Ledger::update).await?;
     let raw_updates = each(&changed, writers, raw_creates.done(), Rows::write).await?;
     let events = events(&ours, writers, watched(writes).min(updates.done())).await?;
-    Ok(Measured {
-        creates,
-        updates,
-        events,
-        raw_creates,
-        raw_updates,
-    })
+    Ok(format!(
+        "{writers:>7} | {} | {} | {:>5.2} {:>6.2} {:>7.2}\n",
+        creates.beside(&raw_creates),
+        updates.beside(&raw_updates),
+        milliseconds(&events.after_write, 50),
+        milliseconds(&events.after_write, 99),
+        milliseconds(&events.after_answer, 99),
+    ))
 }
 
 /// How long the writes of a measurement took.
@@ -152,9 +119,21 @@ impl Rate {
     fn a_second(&self) -> f64 {
         self.done() as f64 / self.took.as_secs_f64().max(1e-9)
     }
+
+    /// A part of a line: these writes, and the same rows alone.
+    fn beside(&self, alone: &Rate) -> String {
+        format!(
+            "{:>9.0} {:>7.2} {:>7.2} {:>6.0} ({:>3.0} %)",
+            self.a_second(),
+            milliseconds(&self.each, 50),
+            milliseconds(&self.each, 99),
+            alone.a_second(),
+            100.0 * self.a_second() / alone.a_second()
+        )
+    }
 }
 
-/// Does pieces of work by their numbers, several at once, until all are done or the time is up.
+/// Times pieces of work, several at once.
 async fn each<C, F>(
     context: &Arc<C>,
     writers: usize,
@@ -165,29 +144,12 @@ where
     C: Send + Sync + 'static,
     F: Future<Output = Result<(), CliError>> + Send + 'static,
 {
-    let next = Arc::new(AtomicUsize::new(0));
-    let began = Instant::now();
-    let mut callers = JoinSet::new();
-    for _ in 0..writers {
-        let (context, next) = (Arc::clone(context), Arc::clone(&next));
-        callers.spawn(async move {
-            let mut times = Vec::new();
-            while began.elapsed() < AT_MOST {
-                let n = next.fetch_add(1, Ordering::Relaxed);
-                if n >= count {
-                    break;
-                }
-                let sent = Instant::now();
-                work(Arc::clone(&context), n).await?;
-                times.push(sent.elapsed());
-            }
-            Ok::<_, CliError>(times)
-        });
-    }
-    let mut each = Vec::with_capacity(count);
-    while let Some(times) = callers.join_next().await {
-        each.extend(times.map_err(std::io::Error::other)??);
-    }
+    let (context, began) = (Arc::clone(context), Instant::now());
+    let timed = move |n| {
+        let (sent, done) = (Instant::now(), work(Arc::clone(&context), n));
+        done.map_ok(move |()| sent.elapsed())
+    };
+    let mut each = super::share_out(writers, count, AT_MOST, timed).await?;
     let took = began.elapsed();
     each.sort_unstable();
     Ok(Rate { took, each })
@@ -195,6 +157,7 @@ where
 
 /// How long after its write each event has come, sorted. It lies between the two: the commit is
 /// after the write was asked for and before its answer.
+#[derive(Default)]
 struct Events {
     after_write: Vec<Duration>,
     /// 0 for those that came first.
@@ -226,10 +189,7 @@ async fn events(ledger: &Arc<Ledger>, writers: usize, count: usize) -> Result<Ev
     let answered = std::mem::take(&mut *lock(&ledger.answered));
     let lost =
         |revision| CliError::TimeOut(format!("the watch has not heard of revision {revision}"));
-    let mut events = Events {
-        after_write: Vec::with_capacity(answered.len()),
-        after_answer: Vec::with_capacity(answered.len()),
-    };
+    let mut events = Events::default();
     for answer in answered {
         let heard = seen.get(&answer.revision);
         let heard = heard.ok_or_else(|| lost(answer.revision))?;

@@ -47,13 +47,8 @@ pub(super) fn audit(journal: &Journal, ledger: &Ledger) -> Vec<Finding> {
         let lost = lost.filter(|held| !all.contains(held));
         findings.extend(lost.map(|(ip, workload)| Finding::Lost { ip, workload }));
     }
-    findings.extend(
-        ledger
-            .usage
-            .pools
-            .iter()
-            .filter_map(|pool| miscounted(pool, ledger)),
-    );
+    let pools = ledger.usage.pools.iter();
+    findings.extend(pools.filter_map(|pool| miscounted(pool, ledger)));
     let problems = ledger.usage.problems.iter().cloned();
     findings.extend(problems.map(Finding::Problem));
     findings
@@ -83,10 +78,7 @@ fn allocations(records: &[IPHolder]) -> impl Iterator<Item = (Ip, Workload)> {
 fn miscounted(pool: &PoolReport, ledger: &Ledger) -> Option<Finding> {
     let range: IpRange = IpRange::parse(&pool.cidr).ok()?.range;
     let held = allocations(&ledger.records).map(|(ip, _)| ip);
-    let cooling = ledger
-        .records
-        .iter()
-        .flat_map(|record| &record.spec.cooling);
+    let cooling = ledger.records.iter().flat_map(|of| &of.spec.cooling);
     let taken = Occupancy::of(held.chain(cooling.map(|rest| rest.ip)));
     let open = RangeSet::from_ranges([range]).subtract(&ledger.reserved);
     let free = open.size(range.family()) - taken.count_in(&open, range.family());
@@ -95,14 +87,8 @@ fn miscounted(pool: &PoolReport, ledger: &Ledger) -> Option<Finding> {
     let sum = numbers
         .into_iter()
         .try_fold(free, |sum, number| sum.checked_add(number?));
-    (sum != Some(range.size())).then(|| Finding::Miscounted {
-        pool: pool.name.clone(),
-        used: pool.used.clone(),
-        cooling: pool.cooling.clone(),
-        reserved: pool.reserved.clone(),
-        free,
-        size: pool.size.clone(),
-    })
+    let pool = pool.clone();
+    (sum != Some(range.size())).then_some(Finding::Miscounted { pool, free })
 }
 
 #[cfg(test)]

@@ -95,9 +95,7 @@ impl<'a> Caller<'a> {
                         self.on.site.run(node, handle).await?;
                     }
                     self.assign(&mut slot, request).await;
-                    if slot.asked.is_none() {
-                        self.end(&slot).await?;
-                    }
+                    self.end(&slot).await?;
                 }
                 (Some(again), 0..3) => {
                     let request = again.clone();
@@ -111,9 +109,7 @@ impl<'a> Caller<'a> {
                 }
                 (Some(_), _) => {
                     self.release(&mut slot).await;
-                    if slot.asked.is_none() {
-                        self.end(&slot).await?;
-                    }
+                    self.end(&slot).await?;
                 }
             }
             self.slots.push(slot);
@@ -121,15 +117,13 @@ impl<'a> Caller<'a> {
         Ok(())
     }
 
-    /// Ends the pod of a workload, if it has one.
+    /// Ends the pod of a workload that wants nothing any more.
     async fn end(&self, slot: &Slot) -> Result<(), CliError> {
-        match slot.is_pod {
-            true => {
-                let pod = Key::pod(NAMESPACE, &slot.workload.handle);
-                self.on.site.delete(&pod).await
-            }
-            false => Ok(()),
+        if slot.is_pod && slot.asked.is_none() {
+            let pod = Key::pod(NAMESPACE, &slot.workload.handle);
+            self.on.site.delete(&pod).await?;
         }
+        Ok(())
     }
 
     /// Something to ask for.

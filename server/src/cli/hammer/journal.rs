@@ -9,6 +9,8 @@ use std::fmt;
 use ipledger_core::api::Key;
 use ipledger_core::net::Ip;
 
+use crate::ipam::PoolReport;
+
 /// Who holds addresses. Only one caller asks for each.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Workload {
@@ -91,16 +93,10 @@ pub(super) enum Finding {
     #[error("{ip} is recorded for {workload}, which does not hold it")]
     Leaked { ip: Ip, workload: Workload },
     #[error(
-        "pool {pool}: {used} used, {cooling} cooling, {reserved} reserved and {free} free addresses are not {size}"
+        "pool {}: {} used, {} cooling, {} reserved and {free} free addresses are not {}",
+        .pool.name, .pool.used, .pool.cooling, .pool.reserved, .pool.size
     )]
-    Miscounted {
-        pool: String,
-        used: String,
-        cooling: String,
-        reserved: String,
-        free: u128,
-        size: String,
-    },
+    Miscounted { pool: PoolReport, free: u128 },
     #[error("{0} is left although every node is deleted and vacated")]
     Left(Key),
     /// What the server says itself.

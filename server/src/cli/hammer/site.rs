@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use super::audit::Ledger;
 use super::fleet::Fleet;
 use super::journal::Finding;
-use crate::cli::exit::CliError;
+use crate::cli::exit::{CliError, or_gone};
 
 /// Between two changes of the admin.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -147,13 +147,7 @@ impl Site {
         let key = Key::cluster(Kind::IPPool, POOLS[2]);
         self.delete(&key).await?;
         let let_go = |pool: &mut IPPool| !std::mem::take(&mut pool.metadata.finalizers).is_empty();
-        insist(
-            async || match self.store.update_with(&key, Part::Main, let_go).await {
-                Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
-                Err(e) => Err(e),
-            },
-        )
-        .await?;
+        insist(async || or_gone(self.store.update_with(&key, Part::Main, let_go).await)).await?;
         let all = self.pool(REPLACED, self.bits + PARTS.ilog2(), 30);
         self.make_anew(all).await
     }
@@ -183,11 +177,8 @@ impl Site {
                     self.put(MOVED, &moved).await?;
                 }
                 5 => {
-                    let disabled = random.bool();
-                    let pool = IPPoolSpec {
-                        disabled,
-                        ..self.six()
-                    };
+                    let mut pool = self.six();
+                    pool.disabled = random.bool();
                     self.put(POOLS[1], &pool).await?;
                 }
                 _ => {
@@ -268,13 +259,10 @@ impl Site {
     /// Reads the whole ledger, while nobody writes to it.
     pub(super) async fn read(&self, fleet: &Fleet, random: &mut Rng) -> Result<Ledger, CliError> {
         let reservations = self.store.list_all::<IPReservationSpec>().await?;
-        let ranges = reservations.iter().flat_map(|reservation| {
-            let ranges = reservation.ranges();
-            ranges.ranges().collect::<Vec<_>>()
-        });
+        let reserved = reservations.iter().map(|one| one.ranges());
         Ok(Ledger {
             records: self.store.list_all::<IPHolderSpec>().await?,
-            reserved: ranges.collect::<RangeSet>(),
+            reserved: reserved.fold(RangeSet::new(), |all, one| all.union(&one)),
             usage: fleet.any(random).report("usage", &[]).await?,
         })
     }
@@ -282,11 +270,7 @@ impl Site {
     /// Deletes an object, if it is there.
     pub(super) async fn delete(&self, key: &Key) -> Result<(), CliError> {
         let any = Preconditions::default();
-        insist(async || match self.store.delete(key, &any).await {
-            Ok(_) | Err(StoreError::NotFound { .. }) => Ok(()),
-            Err(e) => Err(e),
-        })
-        .await
+        insist(async || or_gone(self.store.delete(key, &any).await)).await
     }
 
     /// Creates an object, unless it is there.

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ipledger_core::api::Key;
 use ipledger_core::net::{IpRange, RangeSet};
-use ipledger_drivers::range::{self, Parameters};
+use ipledger_drivers::range::Parameters;
 
 use super::model::{Entry, Findings, Inventory, Network, Place, Source};
 use super::owners::Owners;
 use super::plan::Ledger;
+use crate::cli::ranges::parameters;
 
 /// A class as the files describe it.
 pub(super) struct Class {
@@ -55,16 +56,8 @@ impl<'a> Classes<'a> {
         ledger: &'a Ledger,
         source: Source,
     ) -> Classes<'a> {
-        let of_range = ledger
-            .classes
-            .values()
-            .filter(|class| class.spec.provisioner == range::NAME);
-        let existing = of_range.filter_map(|class| {
-            Some((
-                class.metadata.name.clone(),
-                Parameters::parse(class.spec.parameters.as_ref()).ok()?,
-            ))
-        });
+        let all = ledger.classes.values();
+        let existing = all.filter_map(|c| Some((c.metadata.name.clone(), parameters(c)?)));
         let mut classes = Classes {
             ledger,
             existing: existing.collect(),

@@ -204,11 +204,8 @@ impl Inventory {
 
     /// Finds what no single row shows.
     pub(super) fn check_as_a_whole(&mut self, args: &InventoryArgs) {
-        for (total, (at, seen)) in self
-            .pages
-            .iter()
-            .filter(|(total, (_, seen))| seen.len() < **total)
-        {
+        let pages = self.pages.iter();
+        for (total, (at, seen)) in pages.filter(|(total, (_, seen))| seen.len() < **total) {
             let seen = seen.len();
             let text = format!(
                 "the files have {seen} of the {total} items of this list, so addresses in use could be handed out; fetch \

@@ -255,19 +255,11 @@ fn must_write(entry: &Entry, ledger: &Ledger, findings: &mut Findings) -> Result
     let Some(address) = ledger.address(entry.ip) else {
         return Ok(true);
     };
-    let claim = address
-        .spec
-        .claim_ref
-        .as_ref()
-        .and_then(|holder| ledger.claims.get(&holder.key()));
+    let named = address.spec.claim_ref.as_ref();
+    let claim = named.and_then(|holder| ledger.claims.get(&holder.key()));
     let holder = Holder::new(address, claim.cloned());
-    let stands = || {
-        format!(
-            "{} {}",
-            entry.ip,
-            standing(address, &holder, Timestamp::from(SystemTime::now()))
-        )
-    };
+    let (ip, now) = (entry.ip, Timestamp::from(SystemTime::now()));
+    let stands = || format!("{ip} {}", standing(address, &holder, now));
     match (&holder, &entry.used) {
         (Holder::Gone, Use::Claim(_)) => {}
         _ if ledger.agrees(entry) => return Ok(false),
@@ -276,23 +268,19 @@ fn must_write(entry: &Entry, ledger: &Ledger, findings: &mut Findings) -> Result
         (Holder::Nobody, Use::Outside) => return Ok(false),
         (Holder::Outside, Use::Outside) => {
             if address.spec.in_use_by != entry.user() {
-                findings.warn(
-                    &entry.at,
-                    format!(
-                        "{}, and stays so; `ipledger edit address {}` changes that",
-                        stands(),
-                        entry.ip
-                    ),
+                let text = format!(
+                    "{}, and stays so; `ipledger edit address {ip}` changes that",
+                    stands()
                 );
+                findings.warn(&entry.at, text);
             }
             return Ok(false);
         }
         _ => {}
     }
-    let way_out = way_out(address, &holder).map(|way| format!(", or change the ledger: {way}"));
-    Err(format!(
-        "{}; correct the file{}",
-        stands(),
-        way_out.unwrap_or_default()
-    ))
+    let way_out = way_out(address, &holder);
+    let way_out = way_out.map_or(String::new(), |way| {
+        format!(", or change the ledger: {way}")
+    });
+    Err(format!("{}; correct the file{way_out}", stands()))
 }

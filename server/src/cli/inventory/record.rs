@@ -155,11 +155,10 @@ impl Record {
             inventory.gateways.insert(ip);
         }
         // In an IPAM, every address has a record of its own.
-        for (title, mention) in self
-            .mentions
-            .iter()
-            .filter(|_| reading.source == Source::Csv)
-        {
+        if reading.source != Source::Csv {
+            return Ok(());
+        }
+        for (title, mention) in &self.mentions {
             match mention {
                 Mention::Range(range) => inventory.excluded.push((self.at.clone(), *range)),
                 Mention::Text(text) => self.add_mention(title, text, inventory),
@@ -269,7 +268,14 @@ impl Record {
             return Ok(());
         }
         let (used, description) = self.user(status, reading, &mut inventory.findings)?;
-        inventory.entries.push(self.entry(ip, used, description)?);
+        inventory.entries.push(Entry {
+            at: self.at.clone(),
+            ip,
+            used,
+            class: self.class()?,
+            description,
+            is_shared: SHARED_ROLES.contains(&word(self.get(Column::Role)).as_str()),
+        });
         Ok(())
     }
 
@@ -335,18 +341,6 @@ impl Record {
         Ok((Use::Outside, parts.join(", ")))
     }
 
-    fn entry(&self, ip: Ip, used: Use, description: String) -> Result<Entry, String> {
-        let is_shared = SHARED_ROLES.contains(&word(self.get(Column::Role)).as_str());
-        Ok(Entry {
-            at: self.at.clone(),
-            ip,
-            used,
-            class: self.class()?,
-            description,
-            is_shared,
-        })
-    }
-
     fn network(&self, item: ParsedItem) -> Result<Network, String> {
         Ok(Network {
             at: self.at.clone(),
@@ -361,13 +355,10 @@ impl Record {
     }
 
     fn class(&self) -> Result<Option<String>, String> {
-        let Some(class) = self
-            .values
-            .get(&Column::Class)
-            .map(|class| class.to_lowercase())
-        else {
+        let Some(class) = self.values.get(&Column::Class) else {
             return Ok(None);
         };
+        let class = class.to_lowercase();
         check_name(&class).map_err(|e| format!("class `{class}`: {e}; rename it"))?;
         Ok(Some(class))
     }

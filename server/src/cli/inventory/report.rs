@@ -9,7 +9,7 @@ use super::model::{Fault, Findings, Use, shortened};
 use super::plan::{Plan, Step};
 use crate::cli::exit::{CliError, Exit};
 use crate::cli::output::{Terminal, plain_name};
-use crate::cli::table::{Row, Table};
+use crate::cli::table::{Row, noted};
 
 /// So many lines of each list are shown without `--verbose`.
 const SHOWN: usize = 40;
@@ -38,15 +38,12 @@ pub(super) fn findings(
     for line in lines(faults, verbose) {
         terminal.error(&CliError::Usage(line));
     }
-    let message = format!(
-        "{} to correct; nothing was written",
-        counted(count, "problem", "problems")
-    );
     if count == 0 {
-        Ok(())
-    } else {
-        Err(CliError::Ledger(exit, message))
+        return Ok(());
     }
+    let problems = counted(count, "problem", "problems");
+    let message = format!("{problems} to correct; nothing was written");
+    Err(CliError::Ledger(exit, message))
 }
 
 fn lines(faults: BTreeSet<Fault>, verbose: bool) -> impl Iterator<Item = String> {
@@ -74,40 +71,20 @@ pub(super) fn tables(plan: &Plan, verbose: bool) -> String {
         *taken.entry(&step.class).or_default() += 1;
     }
     let classes = plan.classes.iter().map(|(name, class)| {
-        class_row(
-            name,
-            class,
-            taken.get(name.as_str()).copied().unwrap_or(0),
-            verbose,
-        )
+        let taken = taken.get(name.as_str()).copied().unwrap_or(0);
+        class_row(name, class, taken, verbose)
     });
-    let steps = plan
-        .steps
-        .iter()
-        .filter(|step| !step.is_done())
-        .map(step_row);
-    table(
-        ["NEW CLASS", "TAKEN"],
-        "ADDRESSES",
-        classes.collect(),
-        verbose,
-    ) + &table(["ADDRESS", "CLASS"], "BECOMES", steps.collect(), verbose)
-}
-
-fn table(columns: [&str; 2], note: &'static str, mut rows: Vec<Row>, verbose: bool) -> String {
-    if rows.is_empty() {
-        return String::new();
-    }
-    let more = cut(&mut rows, verbose)
-        .map(|more| more + "\n")
-        .unwrap_or_default();
-    let table = Table {
-        columns: columns.into(),
-        note,
-        rows,
-        spare: None,
+    let steps = plan.steps.iter().filter(|step| !step.is_done());
+    let table = |columns: [&str; 2], note, mut rows: Vec<Row>| {
+        if rows.is_empty() {
+            return String::new();
+        }
+        let more = cut(&mut rows, verbose).map_or(String::new(), |more| more + "\n");
+        format!("{}{more}\n", noted(&columns, note, rows))
     };
-    format!("{}{more}\n", table.render(false))
+    let classes = table(["NEW CLASS", "TAKEN"], "ADDRESSES", classes.collect());
+    let steps = steps.map(step_row).collect();
+    classes + &table(["ADDRESS", "CLASS"], "BECOMES", steps)
 }
 
 fn class_row(name: &str, class: &Class, taken: usize, verbose: bool) -> Row {
@@ -119,10 +96,7 @@ fn class_row(name: &str, class: &Class, taken: usize, verbose: bool) -> Row {
         "" => list(class.listed.clone()),
         excluded => format!("{} without {excluded}", list(class.listed.clone())),
     };
-    Row {
-        cells: vec![name.to_owned().into(), taken.to_string().into()],
-        note,
-    }
+    Row::new([name, &taken.to_string()], &note)
 }
 
 fn step_row(step: &Step) -> Row {
@@ -131,10 +105,7 @@ fn step_row(step: &Step) -> Row {
         Use::Reserved(key) => format!("reserved for {}", plain_name(key)),
         Use::Outside => format!("in use by {}", step.entry.user()),
     };
-    Row {
-        cells: vec![step.entry.ip.to_string().into(), step.class.clone().into()],
-        note,
-    }
+    Row::new([&step.entry.ip.to_string(), &step.class], &note)
 }
 
 /// The last line.

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use ipledger_core::api::{
-    AddressPhase, ClaimFamily, IPAddress, IPAddressClaim, IPAddressClass, IPAddressSpec, Key,
-    ObjectMeta, ReclaimPolicy, Resource, ResourceSpec, names,
+    AddressPhase, IPAddress, IPAddressClaim, IPAddressClass, IPAddressSpec, Key, ObjectMeta,
+    ReclaimPolicy, Resource, ResourceSpec, names,
 };
-use ipledger_core::net::{Family, IpRange};
+use ipledger_core::net::IpRange;
 use ipledger_drivers::range;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -21,6 +21,7 @@ use super::classes::Class;
 use super::model::{DESCRIPTION, Place, Use, shortened};
 use super::plan::{Ledger, Plan, Step};
 use crate::cli::apply::POLL;
+use crate::cli::claim::family_of;
 use crate::cli::client::{Client, ClientError};
 use crate::cli::exit::{CliError, about};
 use crate::cli::import::Progress;
@@ -53,33 +54,25 @@ pub(super) async fn write(
         done: 0,
     };
     let work = async {
-        let newest = writer
-            .all(addresses.map(|step| (&step.entry.at, address(step, ledger))))
-            .await?;
-        writer
-            .all(
-                plan.classes
-                    .iter()
-                    .map(|(name, new)| (&new.at, class(name, new))),
-            )
-            .await?;
+        let addresses = addresses.map(|step| (&step.entry.at, address(step, ledger)));
+        let newest = writer.all(addresses).await?;
+        let classes = plan.classes.iter();
+        let classes = classes.map(|(name, new)| (&new.at, class(name, new)));
+        writer.all(classes).await?;
         // An import that was cut off may have written them a moment ago.
         let earlier = || {
             ledger
                 .addresses
                 .values()
-                .max_by_key(|address| address.metadata.resource_version)
+                .max_by_key(|a| a.metadata.resource_version)
         };
-        if let Some(newest) = newest
-            .as_ref()
-            .or_else(earlier)
-            .filter(|_| !claims.is_empty())
+        if !claims.is_empty()
+            && let Some(newest) = newest.as_ref().or_else(earlier)
         {
             seen_by_core(client, newest).await?;
         }
-        writer
-            .all(claims.iter().filter_map(|(key, steps)| claim(key, steps)))
-            .await
+        let claims = claims.iter().filter_map(|(key, steps)| claim(key, steps));
+        writer.all(claims).await
     };
     let result = work.await;
     writer.progress.end();
@@ -166,11 +159,10 @@ fn address(step: &Step, ledger: &Ledger) -> IPAddress {
     address.spec.class_name.clone_from(&step.class);
     // The core would add it with a write of its own.
     address.metadata.add_finalizer(names::ADDRESS_PROTECTION);
-    let purpose = entry
-        .used
-        .claim()
-        .cloned()
-        .map_or_else(|| Purpose::Outside(entry.user().to_owned()), Purpose::Claim);
+    let purpose = match entry.used.claim() {
+        Some(claim) => Purpose::Claim(claim.clone()),
+        None => Purpose::Outside(entry.user().to_owned()),
+    };
     reserve(&mut address, &purpose);
     match entry.used {
         // Releasing the claim is to free the address.
@@ -182,8 +174,7 @@ fn address(step: &Step, ledger: &Ledger) -> IPAddress {
 }
 
 fn class(name: &str, new: &Class) -> IPAddressClass {
-    let mut class = IPAddressClass::default();
-    name.clone_into(&mut class.metadata.name);
+    let mut class = IPAddressClass::named("", name);
     describe(&mut class.metadata, &new.description);
     range::NAME.clone_into(&mut class.spec.provisioner);
     class.spec.reclaim_policy = ReclaimPolicy::Delete;
@@ -196,20 +187,9 @@ fn class(name: &str, new: &Class) -> IPAddressClass {
 
 fn claim<'a>(key: &Key, steps: &[&'a Step]) -> Option<(&'a Place, IPAddressClaim)> {
     let first = steps.first()?;
-    let mut claim = IPAddressClaim::default();
-    claim.metadata.namespace.clone_from(&key.namespace);
-    claim.metadata.name.clone_from(&key.name);
+    let mut claim = IPAddressClaim::named(&key.namespace, &key.name);
     describe(&mut claim.metadata, &first.entry.description);
-    claim.spec.family = match first.entry.ip.family() {
-        _ if steps
-            .iter()
-            .any(|step| step.entry.ip.family() != first.entry.ip.family()) =>
-        {
-            ClaimFamily::Dual
-        }
-        Family::V4 => ClaimFamily::IPv4,
-        Family::V6 => ClaimFamily::IPv6,
-    };
+    claim.spec.family = family_of(steps.iter().map(|step| step.entry.ip));
     // A claim without a class takes the addresses that name it from any class.
     if steps.iter().all(|step| step.class == first.class) {
         claim.spec.class_name.clone_from(&first.class);
