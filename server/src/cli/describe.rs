@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::claim::next_step;
 use super::client::{Client, ClientError};
 use super::exit::{CliError, Failures, about};
-use super::holder::{Holder, advice, is_parked};
+use super::holder::{Holder, advice};
 use super::output::{Terminal, plain_name, safe, to_yaml};
 use super::ranges;
 use super::table::{Row, noted, plain};
@@ -311,7 +311,10 @@ fn held_by(address: &IPAddress, holder: &Holder) -> String {
             let phase = claim.phase().map_or("new", ClaimPhase::as_str);
             format!("{name} ({phase}, uid {uid})")
         }
-        Holder::Parked(_) => format!("{name} (uid {uid}), which has another one: it is parked"),
+        Holder::Parked(claim) => {
+            let uid = claim.uid();
+            format!("{name} (uid {uid}), which has another one: it is parked")
+        }
         Holder::Gone => format!("{name} (uid {uid}), which is gone"),
         Holder::Hidden | Holder::Nobody | Holder::Outside => format!("{name} (uid {uid})"),
     }
@@ -321,7 +324,6 @@ fn held_by(address: &IPAddress, holder: &Holder) -> String {
 fn remark(address: &IPAddress, claim: &IPAddressClaim) -> &'static str {
     match Holder::new(address, Some(claim.clone())) {
         Holder::Parked(_) => "parked",
-        Holder::Awaited(_) if is_parked(address, claim) && !address.is_reserved() => "parked",
         Holder::Awaited(_) if claim.phase() == Some(ClaimPhase::Bound) => "kept for the next one",
         Holder::Awaited(_) => "kept for it",
         Holder::Gone => "of an earlier claim of this name",

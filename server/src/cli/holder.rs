@@ -52,27 +52,22 @@ impl Holder {
             };
         };
         match claim.map(Box::new) {
+            Some(claim) if is_parked(address, &claim_ref.uid, &claim) => Holder::Parked(claim),
             claim if claim_ref.uid.is_empty() => Holder::Awaited(claim),
-            Some(claim) if claim.uid() == claim_ref.uid => {
-                if is_parked(address, &claim) {
-                    Holder::Parked(claim)
-                } else {
-                    Holder::Claim(claim)
-                }
-            }
+            Some(claim) if claim.uid() == claim_ref.uid => Holder::Claim(claim),
             _ => Holder::Gone,
         }
     }
 }
 
 /// Whether the core has put the address aside, because the claim has another one. An administrator may
-/// have let it serve in place of a lost one; then the claim needs it.
-pub(super) fn is_parked(address: &IPAddress, claim: &IPAddressClaim) -> bool {
-    let serves = claim.status.as_ref().is_some_and(|status| {
-        let mut held = status.addresses.iter();
-        held.any(|held| held.name == address.metadata.name)
-    });
-    address.metadata.annotation(names::PARKED_FOR) == Some(claim.uid()) && !serves
+/// have let it serve in place of a lost one; then the claim needs it. `uid` is that of the claimRef.
+fn is_parked(address: &IPAddress, uid: &str, claim: &IPAddressClaim) -> bool {
+    // It may be parked before it has the uid. If it is reserved, it waits for the next claim of that name.
+    let is_its = uid == claim.uid() || (uid.is_empty() && !address.is_reserved());
+    let mut held = claim.status.iter().flat_map(|status| &status.addresses);
+    let serves = held.any(|held| held.name == address.metadata.name);
+    is_its && address.metadata.annotation(names::PARKED_FOR) == Some(claim.uid()) && !serves
 }
 
 /// What is to be said of an address, behind its IP: `is held by claim default/web since ...`.

@@ -56,7 +56,9 @@ fn each_holder_has_its_sentence_and_what_to_do_next() {
         .metadata
         .annotations
         .insert(names::PARKED_FOR.to_owned(), "u-1".to_owned());
-    let mut reserved = address(held_by(""), "Pending");
+    let mut parked_early = address(held_by(""), "Pending");
+    parked_early.metadata = parked.metadata.clone();
+    let mut reserved = parked_early.clone();
     let annotations = &mut reserved.metadata.annotations;
     annotations.insert(names::RESERVED.to_owned(), "true".to_owned());
     let mut let_serve = parked.clone();
@@ -144,6 +146,12 @@ fn each_holder_has_its_sentence_and_what_to_do_next() {
         ),
         (
             parked.clone(),
+            Some(web(&["ip-192-0-2-1"])),
+            "is parked for claim n/web, which has another address".to_owned(),
+            frees,
+        ),
+        (
+            parked_early,
             Some(web(&["ip-192-0-2-1"])),
             "is parked for claim n/web, which has another address".to_owned(),
             frees,
