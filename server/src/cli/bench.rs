@@ -123,7 +123,7 @@ async fn on(
 
 /// A folder for throw-away ledgers, in `dir` or among the temporary files.
 fn folder(dir: Option<&Path>) -> std::io::Result<Folder> {
-    Folder::within(dir.unwrap_or(&std::env::temp_dir()), "bench")
+    Folder::tidying(dir.unwrap_or(&std::env::temp_dir()), "bench")
 }
 
 /// Does `work` with a service of blocks that follows the store meanwhile.

@@ -12,7 +12,6 @@ use super::start::{fill, ips, is_idle, until};
 use super::{machine, milliseconds};
 use crate::cli::client::{Client, Scope, WatchItem};
 use crate::cli::exit::CliError;
-use crate::cli::folder::Folder;
 use crate::cli::output::Terminal;
 use crate::cli::served::{self, Served};
 use crate::http::get;
@@ -29,7 +28,7 @@ pub(in crate::cli) async fn api(
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
     rlimit::increase_nofile_limit(u64::from(watches) + 1_024)?;
-    let folder = Folder::new("bench")?;
+    let folder = super::folder(None)?;
     let file = folder.path().join("bench.db");
     fill(&file, addresses).await?;
     let server = Served::start(&served::serve(&Location::File(file))).await?;

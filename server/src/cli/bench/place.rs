@@ -76,7 +76,7 @@ pub(super) struct Standalone {
 impl Standalone {
     /// Over TLS it is asked with a token.
     pub(super) async fn start(tls: bool) -> Result<Standalone, CliError> {
-        let folder = Folder::new("bench")?;
+        let folder = super::folder(None)?;
         let server = Server::start(&ServeOptions {
             ledger: Location::File(folder.path().join("bench.db")),
             listen: ([127, 0, 0, 1], 0).into(),

@@ -12,7 +12,6 @@ use ipledger_store_sqlite::{Options, SqliteStore};
 
 use super::machine;
 use crate::cli::exit::CliError;
-use crate::cli::folder::Folder;
 use crate::cli::output::Terminal;
 use crate::cli::reserve::record;
 use crate::cli::served::{self, Served, failed};
@@ -27,7 +26,7 @@ const AT_MOST: Duration = Duration::from_secs(600);
 /// Makes a ledger with so many free addresses, starts a server on it as a process of its own, and prints
 /// what that took.
 pub(in crate::cli) async fn start(addresses: u32, terminal: &mut Terminal) -> Result<(), CliError> {
-    let folder = Folder::new("bench")?;
+    let folder = super::folder(None)?;
     let file = folder.path().join("bench.db");
     fill(&file, addresses).await?;
     let began = Instant::now();
