@@ -13,19 +13,19 @@ mod objects;
 pub(super) mod provider;
 mod user;
 
+use std::ops::RangeBounds;
 use std::path::PathBuf;
 
-use clap::{Arg, Parser, Subcommand};
-#[cfg(feature = "kube")]
-use ipledger_drivers::association::Pin;
+use clap::builder::RangedU64ValueParser;
+use clap::{Arg, Args, Parser, Subcommand};
 
 use super::output::{Format, ReportFormat};
 pub(super) use bench::{Bench, BindSize, BlocksSize, GcSize, StoreSize};
 #[cfg(feature = "kube")]
-pub(super) use cluster::{AgentArgs, AssociationArgs, ClusterArgs, ControllerArgs};
+pub(super) use cluster::{AgentArgs, AssociationArgs, ClusterArgs, ControllerArgs, ServicesArgs};
 pub(super) use daily::{ClaimArgs, ReleaseArgs, ReserveArgs};
 pub(super) use exchange::{DnsArgs, ExportAs, InventoryArgs, InventoryFrom, dns_name};
-pub(super) use hammer::HammerArgs;
+pub(super) use hammer::{HammerArgs, HammerSize};
 pub(super) use ipam::{AssignArgs, GcArgs, Ipam};
 #[cfg(feature = "kube")]
 pub(super) use ledger::BindingArgs;
@@ -147,29 +147,7 @@ pub(super) enum Command {
     },
     /// Make a ledger from an export, or add the records of another tool; addresses stay with their holders
     #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-    Import {
-        #[command(subcommand)]
-        from: Option<ImportFrom>,
-        /// The export
-        #[arg(required = true)]
-        file: Option<PathBuf>,
-        /// The new ledger file
-        #[arg(
-            long,
-            value_name = "FILE",
-            conflicts_with = "store",
-            required_unless_present = "store"
-        )]
-        db: Option<PathBuf>,
-        #[command(flatten)]
-        store: StoreArgs,
-        /// Only check the file
-        #[arg(long)]
-        dry_run: bool,
-        /// Import also what the core will change, because the export is not complete
-        #[arg(long)]
-        accept_changes: bool,
-    },
+    Import(ImportArgs),
     /// Run the binding core against a Kubernetes API
     #[cfg(feature = "kube")]
     Controller {
@@ -229,6 +207,31 @@ pub(super) enum Command {
     Version,
 }
 
+#[derive(Debug, Args)]
+pub(super) struct ImportArgs {
+    #[command(subcommand)]
+    pub(super) from: Option<ImportFrom>,
+    /// The export
+    #[arg(required = true)]
+    pub(super) file: Option<PathBuf>,
+    /// The new ledger file
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with = "store",
+        required_unless_present = "store"
+    )]
+    pub(super) db: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) store: StoreArgs,
+    /// Only check the file
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// Import also what the core will change, because the export is not complete
+    #[arg(long)]
+    pub(super) accept_changes: bool,
+}
+
 #[derive(Debug, Subcommand)]
 pub(super) enum ImportFrom {
     /// Adopt the elastic IPs that an AWS account has already; they are never released there
@@ -238,19 +241,7 @@ pub(super) enum ImportFrom {
     Inventory(InventoryFrom),
     /// Give claims to the Services of a cluster that have addresses already; none gets another one
     #[cfg(feature = "kube")]
-    Services {
-        /// The class of the addresses [default: the default class]
-        #[arg(long, value_name = "NAME")]
-        class: Option<String>,
-        /// The load balancer of the cluster, if the class names none in its parameter `pin`
-        #[arg(long, value_name = "NAME", default_value = "metallb", value_parser = Pin::named)]
-        pin: Pin,
-        /// Only say what would be done
-        #[arg(long)]
-        dry_run: bool,
-        #[command(flatten)]
-        cluster: ClusterArgs,
-    },
+    Services(ServicesArgs),
 }
 
 #[cfg(feature = "kube")]
@@ -298,8 +289,13 @@ impl Command {
 }
 
 /// Reads a time to wait, in seconds. A clock cannot count to every number.
-fn seconds() -> clap::builder::RangedU64ValueParser {
+fn seconds() -> RangedU64ValueParser {
     clap::value_parser!(u64).range(..=u64::from(u32::MAX))
+}
+
+/// Reads a number within these bounds.
+fn count(within: impl RangeBounds<u64>) -> RangedU64ValueParser<usize> {
+    RangedU64ValueParser::new().range(within)
 }
 
 #[cfg(test)]

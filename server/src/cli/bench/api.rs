@@ -12,7 +12,6 @@ use super::start::{fill, ips, is_idle, until};
 use super::{machine, milliseconds};
 use crate::cli::client::{Client, Scope, WatchItem};
 use crate::cli::exit::CliError;
-use crate::cli::folder::Folder;
 use crate::cli::output::Terminal;
 use crate::cli::served::{self, Served};
 use crate::http::get;
@@ -29,7 +28,7 @@ pub(in crate::cli) async fn api(
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
     rlimit::increase_nofile_limit(u64::from(watches) + 1_024)?;
-    let folder = Folder::new("bench")?;
+    let folder = super::folder(None)?;
     let file = folder.path().join("bench.db");
     fill(&file, addresses).await?;
     let server = Served::start(&served::serve(&Location::File(file))).await?;
@@ -85,16 +84,9 @@ async fn list(server: &Served) -> Result<String, CliError> {
     let resident = || machine::resident(server.id()).unwrap_or_default();
     let (before, began) = (resident(), Instant::now());
     let kind = Kind::IPAddress;
-    let answer = get(&format!(
-        "{}{}/{}",
-        server.url(),
-        kind.api_path(),
-        kind.plural()
-    ))
-    .await;
-    let mut answer = answer
-        .and_then(reqwest::Response::error_for_status)
-        .map_err(CliError::unavailable)?;
+    let url = format!("{}{}/{}", server.url(), kind.api_path(), kind.plural());
+    let answer = get(&url).await.and_then(|answer| answer.error_for_status());
+    let mut answer = answer.map_err(CliError::unavailable)?;
     let (mut bytes, mut most) = (0, before);
     while let Some(piece) = answer.chunk().await.map_err(CliError::unavailable)? {
         bytes += piece.len();
