@@ -225,3 +225,29 @@ fn a_claim_keeps_the_other_address_for_as_long_as_its_own_one_is_lost() {
         assert_eq!(w.holders(), ["10.0.0.1 a Bound"]);
     });
 }
+
+/// The core has chosen the address for the claim, and has not bound it yet.
+#[test]
+fn an_address_that_moves_to_another_class_is_not_bound_to_a_claim_of_its_old_class() {
+    for steps in 0..12 {
+        in_every_order(|order| {
+            let mut w = World::of(1, 0);
+            w.static_class("c");
+            w.static_class("other");
+            w.address("10.0.0.1", |_| ());
+            w.settle();
+            w.all_dawdle(order);
+            w.claim("x");
+            w.steps(steps);
+            if w.get_address("10.0.0.1").spec.claim_ref.is_some() {
+                return;
+            }
+            w.edit_address("10.0.0.1", |a| a.spec.class_name = "other".to_owned());
+            w.settle_and_stay_quiet();
+            assert_eq!(w.bound("x"), "");
+            w.claim_with("y", |claim| claim.spec.class_name = "other".to_owned());
+            w.settle_and_stay_quiet();
+            assert_eq!(w.bound("y"), "10.0.0.1");
+        });
+    }
+}

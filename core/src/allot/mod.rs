@@ -232,6 +232,11 @@ impl Allotment {
         self.kept.get(&ip)
     }
 
+    /// The class that this address is kept in.
+    pub fn class_of(&self, ip: Ip) -> Option<&str> {
+        Some(&self.claims.get(self.kept.get(&ip)?)?.ask.class)
+    }
+
     /// The addresses that are kept, each with its claim.
     pub fn kept(&self) -> impl Iterator<Item = (Ip, &Key)> {
         self.kept.iter().map(|(ip, claim)| (*ip, claim))

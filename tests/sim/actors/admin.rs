@@ -1,5 +1,5 @@
 use ipledger_core::api::{
-    AddressPhase, ClaimRef, IPAddress, IPAddressClass, Key, ReclaimPolicy, names,
+    AddressPhase, ClaimPhase, ClaimRef, IPAddress, IPAddressClass, Key, ReclaimPolicy, names,
 };
 use ipledger_core::net::Ip;
 use ipledger_core::store::{Part, Preconditions};
@@ -16,7 +16,7 @@ pub(super) fn act(universe: &Universe, ledger: &Ledger, rng: &mut Rng) -> Option
         12 => reserves(ledger, rng),
         13 | 14 => lets_serve(ledger, rng),
         15..=18 => class_act(universe, ledger, rng),
-        _ => changes_policy(ledger, rng),
+        _ => moves(universe, ledger, rng).or_else(|| changes_policy(ledger, rng)),
     }
 }
 
@@ -175,6 +175,28 @@ fn loses_what_is_reported(ledger: &Ledger, beside: &IPAddress) {
             });
         }
     }
+}
+
+/// Moves a free address to another class while a claim waits for one of its class.
+fn moves(universe: &Universe, ledger: &Ledger, rng: &mut Rng) -> Option<String> {
+    let oracle = ledger.oracle();
+    let is_wanted = |address: &&IPAddress| {
+        let mut claims = oracle.claims.values();
+        address.spec.claim_ref.is_none()
+            && claims.any(|claim| {
+                claim.spec.class_name == address.spec.class_name
+                    && claim
+                        .phase()
+                        .is_none_or(|phase| phase == ClaimPhase::Pending)
+            })
+    };
+    let key = oracle.addresses.values().find(is_wanted)?.key();
+    drop(oracle);
+    let class = *rng.pick(&universe.classes);
+    let done = ledger.edit(Who::Admin, &key, Part::Main, |a: &mut IPAddress| {
+        class.clone_into(&mut a.spec.class_name)
+    });
+    done.then(|| format!("moves {key} to class {class}"))
 }
 
 fn changes_policy(ledger: &Ledger, rng: &mut Rng) -> Option<String> {

@@ -16,6 +16,17 @@ pub const BUGS: &[Bug] = &[
         places: &[place(CACHE, "", "self.allotment.freed(ip, class);", "")],
     },
     Bug {
+        name: "MoveUnheard",
+        what: "an address stays given to a claim after it has moved to another class (claim step 7)",
+        caught_by: "is not of the class",
+        places: &[place(
+            CACHE,
+            "",
+            "self.allotment.class_of(ip) != Some(&a.spec.class_name)",
+            "false",
+        )],
+    },
+    Bug {
         name: "YoungestFirst",
         what: "within a namespace, claims are served by name",
         caught_by: "",

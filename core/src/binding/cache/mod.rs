@@ -157,7 +157,13 @@ impl Cache {
     fn observe_ip(&mut self, ip: Ip, old: Option<&Arc<IPAddress>>, new: Option<&Arc<IPAddress>>) {
         let of_ip = |address: &&Arc<IPAddress>| address.ip() == Some(ip);
         let (old, new) = (old.filter(of_ip), new.filter(of_ip));
-        if self.free.observe(ip, old, new) {
+        let is_freed = self.free.observe(ip, old, new);
+        // An administrator may move an address to another class after it was given to a claim and before it is bound.
+        let unbound = new.filter(|address| address.spec.claim_ref.is_none());
+        if unbound.is_some_and(|a| self.allotment.class_of(ip) != Some(&a.spec.class_name)) {
+            self.allotment.taken(ip, None, &mut self.free);
+        }
+        if is_freed {
             let class = new.map(|address| address.spec.class_name.clone());
             self.allotment.freed(ip, class);
         } else if !new.is_some_and(|new| will_be_free(new)) {
