@@ -7,7 +7,7 @@ use ipledger_drivers::range::FINALIZER;
 use serde_json::json;
 
 use crate::order::in_every_order;
-use crate::world::{World, for_claim};
+use crate::world::{World, dual, for_claim, six};
 
 /// As in kubernetes#23615: the matcher does not look at what is pre-bound.
 #[test]
@@ -99,4 +99,35 @@ fn of_two_pre_bindings_for_one_claim_one_counts_and_the_other_is_parked_with_one
         let events = w.events().into_iter();
         assert_eq!(events.filter(|e| e.reason == "AddressParked").count(), 1);
     });
+}
+
+/// The driver made the address for an earlier claim, and an admin has kept it for that name.
+#[test]
+fn an_edit_of_a_waiting_claim_does_not_give_up_what_was_kept_for_its_name() {
+    for is_reserved in [true, false] {
+        in_every_order(|order| {
+            let mut w = World::new();
+            let parameters = json!({"addresses": ["10.0.0.1"]});
+            w.class("c", ReclaimPolicy::Retain, parameters);
+            w.claim("x");
+            w.settle();
+            w.delete_claim("x");
+            w.settle();
+            w.edit_address("10.0.0.1", |address| {
+                address.spec.claim_ref = for_claim("x");
+                if is_reserved {
+                    address.metadata.annotate(names::RESERVED, "true");
+                }
+            });
+            // Without the annotation, only its age tells it from one that was made for the next claim.
+            w.advance(Duration::from_secs(if is_reserved { 0 } else { 2 }));
+            w.claim_with("x", dual);
+            w.settle();
+            w.all_dawdle(order);
+            w.edit(&w.get_claim("x").key(), six);
+            w.claim("late");
+            w.settle_and_stay_quiet();
+            assert_eq!(w.bound("late"), "");
+        });
+    }
 }

@@ -4,9 +4,7 @@
 //! binding core lets one of them serve and parks the other, which would stay out of use for as long
 //! as the claim lives.
 
-use ipledger_core::api::{
-    ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, Key, ObjectMeta, names,
-};
+use ipledger_core::api::{ClaimPhase, ConditionStatus, IPAddress, IPAddressClaim, Key, names};
 use ipledger_core::binding::{is_given_up, is_half};
 use ipledger_core::runtime::Pass;
 use ipledger_core::store::{Deletion, Part, Preconditions, ReadAt, StoreError, StoreExt};
@@ -33,12 +31,9 @@ impl Driver {
     /// Whether this driver has made the address for the claim, and may still take it back. That the claim holds it for
     /// good is said on the address before the claim is `Bound`, so whoever is first wins the swap on the address.
     pub fn can_take_apart(&self, claim: &IPAddressClaim, address: &IPAddress) -> bool {
-        let created = |of: &ObjectMeta| of.creation_timestamp;
         covered(claim, address).is_some()
             && !address.is_associated()
-            // One that is older was kept for the claim by its name.
-            && !address.is_reserved()
-            && created(&claim.metadata) <= created(&address.metadata)
+            && !is_kept_by_name(address, claim)
             && address.metadata.has_finalizer(self.finalizer)
             && (is_half(address) || !address.metadata.has_finalizer(names::ADDRESS_PROTECTION))
     }
@@ -54,6 +49,13 @@ fn is_in_vain(address: &IPAddress, claim: &IPAddressClaim) -> bool {
     holder.is_some_and(|holder| holder.uid == claim.uid())
         && matches!(claim.phase(), Some(ClaimPhase::Bound | ClaimPhase::Pending))
         && !claim.metadata.is_deleting()
+        && !is_kept_by_name(address, claim)
+}
+
+/// Whether an administrator keeps the address for claims of this name (rule soft-release). One that is older than the claim
+/// was made for an earlier one.
+fn is_kept_by_name(address: &IPAddress, claim: &IPAddressClaim) -> bool {
+    address.is_reserved() || address.metadata.creation_timestamp < claim.metadata.creation_timestamp
 }
 
 /// The address without its cool-down, if it has one and never served.

@@ -254,6 +254,8 @@ pub(super) fn reserve(address: &mut IPAddress, purpose: &Purpose) {
             address.spec.reclaim_policy = ReclaimPolicy::Retain;
             let annotations = &mut address.metadata.annotations;
             annotations.insert(names::RESERVED.to_owned(), "true".to_owned());
+            // The binding is the administrator's from now on. The core may take back its own, such as half of a pair.
+            annotations.remove(names::BOUND_BY_CORE);
         }
     }
 }

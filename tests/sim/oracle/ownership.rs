@@ -176,8 +176,8 @@ fn taken_back(w: &Written, p: &Preconditions, before: &IPAddress, out: &mut Foun
         || is_free(before)
         || !before.metadata.has_finalizer(names::ADDRESS_PROTECTION)
         || !is_for_good(before);
-    if !serves_nobody || !before.metadata.has_finalizer(range::FINALIZER) || before.is_associated()
-    {
+    let is_needed = before.is_associated() || (before.is_reserved() && !is_free(before));
+    if !serves_nobody || !before.metadata.has_finalizer(range::FINALIZER) || is_needed {
         out.push(format!(
             "the range driver deleted {}, which may be needed",
             w.key

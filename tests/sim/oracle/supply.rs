@@ -121,7 +121,9 @@ impl Oracle {
         let is_spare = |a: &&IPAddress| {
             let claim = self.live(holder(a));
             claim.is_some_and(|claim| {
-                claim.phase() != Some(ClaimPhase::Lost) && !claim.metadata.is_deleting()
+                claim.phase() != Some(ClaimPhase::Lost)
+                    && !claim.metadata.is_deleting()
+                    && !is_kept_for(a, claim)
             })
         };
         address
@@ -276,9 +278,15 @@ impl Oracle {
         // An address without a uid is kept for the next claim of that name.
         let may_need = claim.phase() == Some(ClaimPhase::Lost)
             || address.is_associated()
+            || is_kept_for(address, claim)
             || holder(address).is_empty();
         if in_vain && !may_need {
             out.push(format!("{name} was provided in vain and is not taken back"));
         }
     }
+}
+
+/// Whether an admin keeps the address for the name of the claim: it is reserved, or was made for an earlier claim.
+fn is_kept_for(address: &IPAddress, claim: &IPAddressClaim) -> bool {
+    address.is_reserved() || address.metadata.creation_timestamp < claim.metadata.creation_timestamp
 }
