@@ -52,6 +52,14 @@ pub enum CopyError {
         /// What is there: the file, or what SQLite has left beside it.
         path: PathBuf,
     },
+    /// SQLite would take the copy for the log of another file, and could not open that any more.
+    #[error("SQLite keeps the name {path} for a log of {owner}; choose another name")]
+    NameOfLog {
+        /// The copy.
+        path: PathBuf,
+        /// The other file.
+        owner: PathBuf,
+    },
     /// What is to be copied, or the copy, cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
@@ -133,6 +141,16 @@ struct Partial(PathBuf);
 
 async fn copy(from: &Path, to: &Path, options: &Options) -> Result<(Partial, Copied), CopyError> {
     refuse_existing(to)?;
+    let name = to.to_string_lossy();
+    let owners = ["-wal", "-shm", "-journal"].map(|suffix| name.strip_suffix(suffix));
+    if let Some(owner) = owners
+        .into_iter()
+        .flatten()
+        .find(|it| Path::new(it).is_file())
+    {
+        let (path, owner) = (to.to_owned(), owner.into());
+        return Err(CopyError::NameOfLog { path, owner });
+    }
     let mut source = open_source(from, options).await?;
     let partial = Partial::create(to)?;
     let copied = fill(&mut source, &partial, options).await;

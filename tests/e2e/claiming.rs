@@ -302,3 +302,32 @@ fn a_reserved_address_is_that_of_its_claim_until_it_is_released_itself() {
         "198.51.100.5 is free, in class kept\n"
     );
 }
+
+#[test]
+fn half_of_a_pair_that_is_reserved_for_its_claim_is_given_to_nobody_else() {
+    let ledger = Ledger::new();
+    let mut by_hand = class("by-hand", &[], "Retain");
+    by_hand["spec"] = json!({"provisioner": "example.com/nobody"});
+    let address = json!({"apiVersion": by_hand["apiVersion"], "kind": "IPAddress", "metadata": {"name": "ip-10-5-0-1"},
+        "spec": {"address": "10.5.0.1", "className": "by-hand"}});
+    for (path, object) in [("ipaddressclasses", by_hand), ("ipaddresses", address)] {
+        let answer = ledger.server.ask("POST", &api(path), Some(&object));
+        assert_eq!(answer.unwrap().0, 201);
+    }
+    ledger.prints("claim pair --class by-hand --family Dual");
+    let holder =
+        || ledger.server.get("ipaddresses/ip-10-5-0-1")["spec"]["claimRef"]["name"].clone();
+    wait_for("the claim has one half", || holder() == "pair");
+    ledger.prints("reserve 10.5.0.1 --for pair");
+    let late = ledger.run("claim late --class by-hand --wait --timeout 2");
+    assert_eq!((late.code, holder()), (Some(6), "pair".into()), "{late:?}");
+}
+
+#[test]
+fn a_claim_can_be_repeated_after_its_class_is_deleted() {
+    let ledger = Ledger::new();
+    let first = ledger.prints("claim web --class pool --wait");
+    ledger.prints("delete class pool");
+    assert_eq!(ledger.prints("claim web --class pool --wait"), first);
+    assert_eq!(ledger.run("claim other --class pool").code, Some(3));
+}

@@ -108,6 +108,20 @@ fn what_somebody_else_has_changed_meanwhile_is_not_written_over_unseen() {
 }
 
 #[test]
+fn an_edit_is_not_written_to_a_later_object_of_the_same_name() {
+    let ledger = Ledger::new();
+    ledger.prints("claim web --class pool --wait");
+    let script = format!(
+        "'{0}' release web && '{0}' claim web --class pool --wait && sed -i 's/^metadata:/&\\n  labels: {{a: b}}/' \"$1\"",
+        binary().display()
+    );
+    let said = edit(&ledger, "claim/web", &script, "");
+    assert_eq!(said.code, Some(4), "{said:?}");
+    let kept = said.err.trim().rsplit(' ').next().unwrap();
+    std::fs::remove_dir_all(Path::new(kept).parent().unwrap()).unwrap();
+}
+
+#[test]
 fn an_editor_that_fails_writes_nothing() {
     let ledger = Ledger::new();
     let said = edit(&ledger, "class/pool", &format!("{TO_RETAIN}; exit 3"), "");

@@ -86,9 +86,6 @@ pub(super) async fn run(
     request: &Request,
     terminal: &mut Terminal,
 ) -> Result<(), CliError> {
-    if !request.spec.class_name.is_empty() {
-        ranges::class(client, &request.spec.class_name).await?;
-    }
     let (claim, outcome, class) = create(client, request).await?;
     let claim = settle(client, claim, request.wait, terminal).await?;
     let bound = claim.phase() == Some(ClaimPhase::Bound);
@@ -147,13 +144,14 @@ pub(super) fn next_step(claim: &IPAddressClaim) -> Option<String> {
     }
 }
 
-/// The class that a new claim is to name if its user names none, and how that is told.
+/// The class that a new claim is to name, and how that is told if its user names none.
 ///
 /// # Errors
-/// It is not clear which one. Nothing is created then: a claim that waits would be in the way of the next try.
+/// It does not exist, or it is not clear which one. Nothing is created then: a claim that waits would be in the way of the next try.
 async fn choose_class(client: &Client, request: &Request) -> Result<(String, String), CliError> {
     if !request.spec.class_name.is_empty() {
-        return Ok((request.spec.class_name.clone(), String::new()));
+        let class = ranges::class(client, &request.spec.class_name).await?;
+        return Ok((class.metadata.name, String::new()));
     }
     let Some(ip) = request.address else {
         // What is reserved for the claim may be of any class.

@@ -106,7 +106,8 @@ impl Edit<'_> {
             let now = now.map_err(|e| vec![about(&key, e)])?;
             let before = std::mem::replace(&mut self.live, now);
             // Controllers write the status all the time, which is none of our business.
-            if shown(&before) != shown(&self.live) {
+            if before.metadata.uid != self.live.metadata.uid || shown(&before) != shown(&self.live)
+            {
                 self.show_live().map_err(|e| vec![e.into()])?;
                 return Err(vec![CliError::Taken(format!(
                     "{} was changed by somebody else meanwhile; what it is now stands below your text",

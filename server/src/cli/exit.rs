@@ -156,7 +156,9 @@ impl Failures {
 impl From<CopyError> for CliError {
     fn from(error: CopyError) -> CliError {
         match error {
-            CopyError::Exists { .. } => CliError::Ledger(Exit::Conflict, error.to_string()),
+            CopyError::Exists { .. } | CopyError::NameOfLog { .. } => {
+                CliError::Ledger(Exit::Conflict, error.to_string())
+            }
             _ => CliError::unavailable(error),
         }
     }

@@ -109,10 +109,14 @@ impl Release<'_> {
         let mut left: BTreeSet<(Option<Ip>, String)> = BTreeSet::new();
         let named = |address: IPAddress| (address.ip(), address.metadata.name);
         left.extend(self.client.addresses_of(key).await?.into_iter().map(named));
-        if self.delete(key).await? {
+        if let Some(claim) = self.client.find(key).await? {
+            let uid = claim.metadata.uid;
+            self.delete(key, &uid).await?;
             terminal.tell(key, "is deleted");
-            // What was bound to it in the last moment.
-            left.extend(self.client.addresses_of(key).await?.into_iter().map(named));
+            // What was bound to it in the last moment. There may be a new claim of this name already.
+            let mut last = self.client.addresses_of(key).await?;
+            last.retain(|address| address.spec.claim_ref.iter().any(|r| r.uid == uid));
+            left.extend(last.into_iter().map(named));
         } else if left.is_empty() {
             return Err(no_claim(self.client, key).await);
         }
@@ -124,20 +128,16 @@ impl Release<'_> {
         Ok(())
     }
 
-    /// Deletes the claim of this name and waits until it is gone; whether there was one.
-    async fn delete(&self, key: &Key) -> Result<bool, CliError> {
-        let Some(claim) = self.client.find(key).await? else {
-            return Ok(false);
-        };
-        let only = Preconditions::of_uid(&claim.metadata.uid);
-        let marked = match self.client.delete(key, &only).await {
-            Ok(None) => return Ok(true),
-            Ok(Some(marked)) => marked,
-            Err(e) if e.code() == 404 => return Ok(true),
+    /// Deletes the claim of this name and uid, and waits until it is gone.
+    async fn delete(&self, key: &Key, uid: &str) -> Result<(), CliError> {
+        match self.client.delete(key, &Preconditions::of_uid(uid)).await {
+            Ok(None) => return Ok(()),
+            Ok(Some(_marked)) => {}
+            Err(e) if e.code() == 404 => return Ok(()),
             Err(e) => return Err(about(key, e)),
-        };
-        match gone(self.client, key, &marked.metadata.uid, self.end).await? {
-            None => Ok(true),
+        }
+        match gone(self.client, key, uid, self.end).await? {
+            None => Ok(()),
             Some(left) => Err(CliError::TimeOut(format!(
                 "{} is still there, {}; its addresses are released by the same command when it is gone",
                 plain_name(key),

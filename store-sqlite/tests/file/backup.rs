@@ -130,6 +130,20 @@ async fn a_backup_is_one_whole_file_for_this_user_only() {
 }
 
 #[tokio::test]
+async fn a_backup_does_not_take_the_name_of_a_log_of_the_ledger() {
+    let folder = Folder::new();
+    open(&folder.file()).await.close().await.unwrap();
+    for name in ["ledger.db-journal", "ledger.db-wal", "ledger.db-shm"] {
+        let to = folder.path().join(name);
+        let refused = backup(&folder.file(), &to, &Options::default()).await;
+        assert!(
+            matches!(refused, Err(CopyError::NameOfLog { .. })),
+            "{name}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn what_was_watched_or_listed_before_a_restore_expires_and_no_revision_comes_twice() {
     let folder = Folder::new();
     let store = open_with(&folder.file(), at(NOW)).await;
