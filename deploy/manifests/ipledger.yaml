@@ -27,7 +27,6 @@ spec:
       app.kubernetes.io/name: "ipledger"
       app.kubernetes.io/instance: "ipledger"
       app.kubernetes.io/component: core
-
 ---
 # Source: ipledger/templates/driver-range.yaml
 apiVersion: policy/v1
@@ -49,7 +48,6 @@ spec:
       app.kubernetes.io/name: "ipledger"
       app.kubernetes.io/instance: "ipledger"
       app.kubernetes.io/component: range
-
 ---
 # Source: ipledger/templates/core.yaml
 apiVersion: v1
@@ -65,7 +63,6 @@ metadata:
     app.kubernetes.io/version: 0.1.0
     helm.sh/chart: ipledger-0.1.0
 automountServiceAccountToken: false
-
 ---
 # Source: ipledger/templates/driver-range.yaml
 apiVersion: v1
@@ -81,7 +78,6 @@ metadata:
     app.kubernetes.io/version: 0.1.0
     helm.sh/chart: ipledger-0.1.0
 automountServiceAccountToken: false
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -296,7 +292,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -581,7 +576,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -818,7 +812,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -915,7 +908,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -990,6 +982,10 @@ spec:
                   rule: self == oldSelf
                 - message: must be one prefix such as 10.0.0.0/16
                   rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                - message: 'must have addresses of hosts: unspecified, loopback and
+                    multicast addresses cannot be assigned'
+                  rule: '!isCIDR(self) || ((cidr(self).ip().isGlobalUnicast() || cidr(self).ip().isLinkLocalUnicast())
+                    && !self.startsWith(''0.''))'
               disabled:
                 description: Whether nothing more is assigned from it. What is assigned
                   stays.
@@ -1115,7 +1111,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -1195,7 +1190,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -1259,9 +1253,16 @@ spec:
                 x-kubernetes-validations:
                 - message: cannot be changed; delete the object and create it anew
                   rule: self == oldSelf
+                - message: must be one prefix such as 10.0.0.64/26, or one address
+                  rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                - message: 'must have addresses of hosts: unspecified, loopback and
+                    multicast addresses cannot be assigned'
+                  rule: '!isCIDR(self) || ((cidr(self).ip().isGlobalUnicast() || cidr(self).ip().isLinkLocalUnicast())
+                    && !self.startsWith(''0.''))'
               holder:
                 description: The name of the holder, which is that of its node.
                 maxLength: 253
+                pattern: ^.
                 type: string
                 x-kubernetes-validations:
                 - message: cannot be changed; delete the object and create it anew
@@ -1282,6 +1283,9 @@ spec:
                 - name
                 - uid
                 type: object
+                x-kubernetes-validations:
+                - message: cannot be changed; delete the object and create it anew
+                  rule: self == oldSelf
             required:
             - cidr
             - pool
@@ -1301,7 +1305,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: ipledger/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -1552,7 +1555,6 @@ rules:
   - apiGroups: [local.sdn.cozystack.io]
     resources: [ipaddressclaims]
     verbs: [get, list, watch]
-
 ---
 # Source: ipledger/templates/roles.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1572,7 +1574,6 @@ rules:
   - apiGroups: [local.sdn.cozystack.io]
     resources: [ipaddressclaims]
     verbs: [create, update, patch, delete, deletecollection]
-
 ---
 # Source: ipledger/templates/roles.yaml
 # For administrators of addresses: classes, static addresses, releasing, pools and blocks. `administer` is no verb of
@@ -1601,7 +1602,6 @@ rules:
   - apiGroups: [local.sdn.cozystack.io]
     resources: [ipaddressclaims]
     verbs: [get, list, watch]
-
 ---
 # Source: ipledger/templates/roles.yaml
 # For drivers that do not come with this chart and bring no role of their own, bound to the service
@@ -1632,7 +1632,6 @@ rules:
   - apiGroups: [local.sdn.cozystack.io]
     resources: [ipaddressclasses/status, ipaddresses/status]
     verbs: [get, update, patch]
-
 ---
 # Source: ipledger/templates/roles.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1653,7 +1652,6 @@ rules:
   - apiGroups: [ipam.local.sdn.cozystack.io]
     resources: [ippools]
     verbs: [get, list, watch]
-
 ---
 # Source: ipledger/templates/core.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1675,7 +1673,6 @@ subjects:
   - kind: ServiceAccount
     name: ipledger-core
     namespace: ipledger-system
-
 ---
 # Source: ipledger/templates/driver-range.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1697,7 +1694,6 @@ subjects:
   - kind: ServiceAccount
     name: ipledger-range
     namespace: ipledger-system
-
 ---
 # Source: ipledger/templates/roles.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1743,7 +1739,6 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
-
 ---
 # Source: ipledger/templates/driver-range.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1767,7 +1762,6 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
-
 ---
 # Source: ipledger/templates/core.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1790,7 +1784,6 @@ subjects:
   - kind: ServiceAccount
     name: ipledger-core
     namespace: ipledger-system
-
 ---
 # Source: ipledger/templates/driver-range.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1813,7 +1806,6 @@ subjects:
   - kind: ServiceAccount
     name: ipledger-range
     namespace: ipledger-system
-
 ---
 # Source: ipledger/templates/core.yaml
 # For who reads the metrics: every pod, also one that is not ready.
@@ -1840,7 +1832,6 @@ spec:
     - name: http
       port: 8080
       targetPort: http
-
 ---
 # Source: ipledger/templates/driver-range.yaml
 # For who reads the metrics: every pod, also one that is not ready.
@@ -1867,7 +1858,6 @@ spec:
     - name: http
       port: 8080
       targetPort: http
-
 ---
 # Source: ipledger/templates/core.yaml
 apiVersion: apps/v1
@@ -1957,7 +1947,6 @@ spec:
           maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-
 ---
 # Source: ipledger/templates/driver-range.yaml
 apiVersion: apps/v1
@@ -2048,7 +2037,6 @@ spec:
           maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-
 ---
 # Source: ipledger/templates/policies/classes.yaml
 # A claim may draw only from a class on which its writer has the verb `use`, given for the cluster or
@@ -2102,7 +2090,6 @@ spec:
       message: >-
         a claim with spec.addressName must name the class of that address in spec.className
       reason: Forbidden
-
 ---
 # Source: ipledger/templates/policies/classes.yaml
 # The same for a claim that names no class, for each class that is the default when the claim is
@@ -2145,7 +2132,6 @@ spec:
       messageExpression: >-
         'the default class ' + params.metadata.name + ' may not be used here: name another class in spec.className, or ask an administrator for the verb "use" on ipaddressclasses/' + params.metadata.name
       reason: Forbidden
-
 ---
 # Source: ipledger/templates/policies/owners.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2264,7 +2250,6 @@ spec:
       || oldObject.?status.?conditions.orValue([]).exists(c, c.type == ''Reclaimed''
       && c.status == ''True'') ? '''' : oldObject.spec.?claimRef.?uid.orValue('''')'
     name: holder
-
 ---
 # Source: ipledger/templates/policies/owners.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2324,7 +2309,6 @@ spec:
     name: was
   - expression: object.?status.?phase.orValue('')
     name: will
-
 ---
 # Source: ipledger/templates/policies/owners.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2416,7 +2400,6 @@ spec:
     name: annotations
   - expression: 'oldObject == null ? {} : oldObject.metadata.?annotations.orValue({})'
     name: oldAnnotations
-
 ---
 # Source: ipledger/templates/policies/owners.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2450,7 +2433,6 @@ spec:
   variables:
   - expression: authorizer.group('local.sdn.cozystack.io').resource('ipaddressclaims').check('bind').allowed()
     name: isCore
-
 ---
 # Source: ipledger/templates/policies/classes.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2467,7 +2449,6 @@ metadata:
 spec:
   policyName: "ipledger-system.ipledger.use-of-classes"
   validationActions: ["Deny"]
-
 ---
 # Source: ipledger/templates/policies/classes.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2504,7 +2485,6 @@ metadata:
 spec:
   policyName: "ipledger-system.ipledger.addresses"
   validationActions: ["Deny"]
-
 ---
 # Source: ipledger/templates/policies/owners.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2521,7 +2501,6 @@ metadata:
 spec:
   policyName: "ipledger-system.ipledger.address-status"
   validationActions: ["Deny"]
-
 ---
 # Source: ipledger/templates/policies/owners.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2538,7 +2517,6 @@ metadata:
 spec:
   policyName: "ipledger-system.ipledger.claims"
   validationActions: ["Deny"]
-
 ---
 # Source: ipledger/templates/policies/owners.yaml
 apiVersion: admissionregistration.k8s.io/v1

@@ -33,16 +33,9 @@ fn from(pools: &[&str], ask: Assign) -> Assign {
 #[tokio::test]
 async fn a_pool_whose_range_only_kubernetes_takes_says_that_it_cannot_be_used() {
     with(&[], async |w| {
+        w.look_after().await;
         // It ends with the loopback addresses.
-        let cidr = "96.0.0.0/3".to_owned();
-        w.create(
-            "wide",
-            IPPoolSpec {
-                cidr,
-                ..IPPoolSpec::default()
-            },
-        )
-        .await;
+        w.pool("wide", "96.0.0.0/3", 26).await;
         w.caught_up().await;
         assert_eq!(w.reason("wide").await, "InvalidRange");
     })

@@ -16,7 +16,7 @@ pub type IPBlock = Resource<IPBlockSpec>;
 pub struct IPBlockSpec {
     /// The range, for example `10.0.0.64/26`.
     #[serde(default)]
-    #[schemars(length(max = 64), extend("x-kubernetes-validations" = [one_prefix()]))]
+    #[schemars(length(max = 64), extend("x-kubernetes-validations" = [one_prefix(), super::pool::of_hosts()]))]
     pub cidr: String,
     /// The pool that the block was taken from.
     pub pool: PoolRef,
@@ -92,8 +92,10 @@ fn one_prefix() -> Value {
 
 fn errors(object: &Object) -> Vec<FieldError> {
     let mut errors = Vec::from_iter(validate::missing(object, "spec.holder"));
-    if !IpRange::parse(object.text_at("spec.cidr")).is_ok_and(|item| item.form != ItemForm::Dash) {
-        errors.push(FieldError::new("spec.cidr", ONE_PREFIX));
-    }
+    let problem = match IpRange::parse(object.text_at("spec.cidr")) {
+        Ok(item) => (item.form == ItemForm::Dash).then(|| ONE_PREFIX.to_owned()),
+        Err(e) => Some(e.to_string()),
+    };
+    errors.extend(problem.map(|problem| FieldError::new("spec.cidr", problem)));
     errors
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::api::meta::is_zero;
 use crate::api::schema::{rule, rule_at};
 use crate::api::{Column, Condition, Definition, Extra, Kind, Object, Resource, ResourceSpec};
-use crate::net::{Family, Ip, IpRange, ItemForm};
+use crate::net::{Family, Ip, IpRange, ItemForm, ParsedItem};
 use crate::store::{FieldError, LabelSelector};
 
 /// `IPPool`: a range from which nodes take whole blocks of addresses.
@@ -155,28 +155,13 @@ fn one_prefix() -> Value {
     )
 }
 
-/// (A range that has such addresses only further on is beyond what can be said; its status says so.)
-fn of_hosts() -> Value {
+/// The range begins with the address of a host. CEL cannot judge the rest of it; the status of a pool does.
+pub(super) fn of_hosts() -> Value {
     rule(
         "!isCIDR(self) || ((cidr(self).ip().isGlobalUnicast() || cidr(self).ip().isLinkLocalUnicast()) && \
          !self.startsWith('0.'))",
         "must have addresses of hosts: unspecified, loopback and multicast addresses cannot be assigned",
     )
-}
-
-/// The range in `spec.cidr` and the length of its prefix.
-fn read_prefix(object: &Object) -> Result<(IpRange, u8), FieldError> {
-    let text = object.text_at("spec.cidr");
-    let item = IpRange::parse(text).map_err(|e| FieldError::new("spec.cidr", e.to_string()))?;
-    let prefix = item
-        .range
-        .prefix_len()
-        .filter(|_| item.form == ItemForm::Cidr);
-    let message = format!("must be one prefix such as 10.0.0.0/16, not {text}");
-    Ok((
-        item.range,
-        prefix.ok_or(FieldError::new("spec.cidr", message))?,
-    ))
 }
 
 fn same_blocks() -> Value {
@@ -234,9 +219,13 @@ fn errors(object: &Object) -> Vec<FieldError> {
             note(field, e.to_string());
         }
     }
-    let (range, prefix) = match read_prefix(object) {
-        Ok(read) => read,
-        Err(error) => return [errors, vec![error]].concat(),
+    let text = object.text_at("spec.cidr");
+    let ParsedItem { range, form } = match IpRange::parse(text) {
+        Ok(item) => item,
+        Err(e) => {
+            note("spec.cidr", e.to_string());
+            return errors;
+        }
     };
     let gateway = object.text_at("spec.gateway");
     if !gateway.is_empty() && !Ip::parse(gateway).is_ok_and(|ip| range.contains(ip)) {
@@ -245,6 +234,11 @@ fn errors(object: &Object) -> Vec<FieldError> {
             format!("must be an address of {range}, not {gateway}"),
         );
     }
+    let Some(prefix) = range.prefix_len().filter(|_| form == ItemForm::Cidr) else {
+        let message = format!("must be one prefix such as 10.0.0.0/16, not {text}");
+        note("spec.cidr", message);
+        return errors;
+    };
     let family = range.family();
     let smallest = prefix.max(family.bits() - LARGEST_BLOCK_BITS);
     let size = object

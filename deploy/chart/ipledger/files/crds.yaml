@@ -818,6 +818,8 @@ spec:
                   rule: self == oldSelf
                 - message: must be one prefix such as 10.0.0.0/16
                   rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                - message: "must have addresses of hosts: unspecified, loopback and multicast addresses cannot be assigned"
+                  rule: "!isCIDR(self) || ((cidr(self).ip().isGlobalUnicast() || cidr(self).ip().isLinkLocalUnicast()) && !self.startsWith('0.'))"
               disabled:
                 description: Whether nothing more is assigned from it. What is assigned stays.
                 type: boolean
@@ -1064,9 +1066,14 @@ spec:
                 x-kubernetes-validations:
                 - message: cannot be changed; delete the object and create it anew
                   rule: self == oldSelf
+                - message: must be one prefix such as 10.0.0.64/26, or one address
+                  rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                - message: "must have addresses of hosts: unspecified, loopback and multicast addresses cannot be assigned"
+                  rule: "!isCIDR(self) || ((cidr(self).ip().isGlobalUnicast() || cidr(self).ip().isLinkLocalUnicast()) && !self.startsWith('0.'))"
               holder:
                 description: The name of the holder, which is that of its node.
                 maxLength: 253
+                pattern: ^.
                 type: string
                 x-kubernetes-validations:
                 - message: cannot be changed; delete the object and create it anew
@@ -1086,6 +1093,9 @@ spec:
                 - name
                 - uid
                 type: object
+                x-kubernetes-validations:
+                - message: cannot be changed; delete the object and create it anew
+                  rule: self == oldSelf
             required:
             - cidr
             - pool
