@@ -1,4 +1,4 @@
-//! The connections of an HTTP server, as `axum::serve` has them, with TLS, and bounded: neither a stop nor anybody else waits for
+//! The listeners and connections of an HTTP server, as `axum::serve` has them, with TLS, and bounded: neither a stop nor anybody else waits for
 //! clients that have begun a request and do not go on, or do not read what they have asked for.
 
 mod bad_head;
@@ -81,7 +81,7 @@ impl Routes {
     }
 }
 
-/// Listens where only this machine can ask: callers cannot be told apart yet.
+/// Listens where only this machine can ask: for servers that have no users.
 pub(crate) fn bind_locally(listen: SocketAddr) -> Result<(TcpListener, SocketAddr), ServeError> {
     match listen.ip().is_loopback() {
         true => bind(listen),

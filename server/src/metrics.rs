@@ -9,13 +9,14 @@ mod store;
 pub(crate) mod users;
 
 use std::fmt::{Display, Write};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use ipledger_core::gc::Collector;
 use ipledger_core::runtime::{ControllerStats, Executor, MeteredStore};
 use ipledger_drivers::association::Association;
 use ipledger_drivers::provider::ProviderDriver;
 use ipledger_drivers::range::RangeDriver;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::ledger::Ledger;
 
@@ -70,7 +71,7 @@ impl Metrics {
     }
 
     pub(crate) fn at_work(&self) -> MutexGuard<'_, AtWork> {
-        self.at_work.lock().unwrap_or_else(PoisonError::into_inner)
+        self.at_work.lock()
     }
 
     pub(crate) fn set_role(&self, role: Role) {
@@ -162,13 +163,15 @@ impl Metrics {
         let ready = u8::from(self.ready().is_ok());
         gauge(&mut text, "ipledger_ready", "1 if /readyz succeeds", ready);
         store::series(&mut text, &self.store.stats());
-        let capacity = self.at_work().range_driver.clone().map(|d| d.capacity());
+        let range_driver = self.at_work().range_driver.clone();
+        let capacity = range_driver.map(|driver| driver.capacity());
         capacity::series(&mut text, &capacity.unwrap_or_default());
         let association = self.at_work().association.clone();
         let refused = association.map(|driver| driver.ask(Association::refused));
         services::series(&mut text, &refused.unwrap_or_default());
-        if let Some((driver, price)) = &self.at_work().provider {
-            provider::series(&mut text, &driver.inventory(), *price);
+        let provider = self.at_work().provider.clone();
+        if let Some((driver, price)) = provider {
+            provider::series(&mut text, &driver.inventory(), price);
         }
         if let Some(collector) = self.collector() {
             leaks::series(&mut text, &collector);

@@ -287,7 +287,7 @@ impl Server {
         self.spawn("API", server.map(Ok));
     }
 
-    /// Assigns addresses to the workloads of one node, and does nothing else.
+    /// Assigns addresses to the workloads of one node, that of [`new`](Self::new), and does nothing else.
     #[cfg(feature = "kube")]
     pub(crate) fn start_agent(&mut self, listener: TcpListener, node: Option<String>) {
         // It makes controllers look at everything again, and would end a process that does not listen for it.

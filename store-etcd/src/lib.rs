@@ -40,8 +40,8 @@ mod value;
 mod watch;
 mod write;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -52,6 +52,7 @@ use ipledger_core::store::{
     Capabilities, Deletion, ListOptions, ListPage, Part, Preconditions, ReadAt, Revision, Store,
     StoreError, WatchOptions, WatchStream,
 };
+use parking_lot::Mutex;
 
 use crate::keys::Keys;
 use crate::members::Members;
@@ -146,8 +147,7 @@ impl EtcdStore {
     /// # Errors
     /// What it said, for people.
     pub fn health(&self) -> Result<(), String> {
-        let trouble = self.inner.trouble.lock();
-        match &*trouble.unwrap_or_else(PoisonError::into_inner) {
+        match &*self.inner.trouble.lock() {
             None => Ok(()),
             Some(reason) => Err(format!(
                 "etcd at {} does not work: {reason}",
@@ -187,7 +187,7 @@ async fn probe(inner: Arc<Inner>) {
                 tokio::time::sleep(interval).await;
                 let looked = inner.committed(Kind::IPAddressClass).await;
                 let trouble = looked.err().map(failure::Failure::said);
-                let mut last = inner.trouble.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut last = inner.trouble.lock();
                 match (&*last, &trouble) {
                     (None, Some(reason)) => tracing::warn!(reason, "etcd does not work"),
                     (Some(_), None) => tracing::warn!("etcd works again"),

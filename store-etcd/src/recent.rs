@@ -3,9 +3,10 @@
 //! than a swap follows is decided on a read.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use ipledger_core::api::{Key, Object};
+use parking_lot::Mutex;
 
 /// Objects of so many bytes, as stored, are kept: some 16,000 of the usual size. In memory they take
 /// several times as much.
@@ -26,7 +27,7 @@ struct Kept {
 
 impl Recent {
     pub(crate) fn get(&self, key: &Key) -> Option<Arc<Object>> {
-        let kept = self.lock();
+        let kept = self.0.lock();
         kept.objects.get(key).map(|(object, _)| object.clone())
     }
 
@@ -36,7 +37,7 @@ impl Recent {
             return;
         }
         let key = object.key();
-        let kept = &mut *self.lock();
+        let kept = &mut *self.0.lock();
         match kept.objects.get_mut(&key) {
             Some((old, _)) if old.revision() > object.revision() => return,
             Some((old, bytes)) => {
@@ -55,10 +56,6 @@ impl Recent {
             let bytes = kept.objects.remove(&first).map_or(0, |(_, bytes)| bytes);
             kept.bytes -= bytes;
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Kept> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -99,7 +96,7 @@ mod tests {
         recent.put(&object("a-1", 2), LARGEST - 100);
         recent.put(&object("b", 1), 100);
         assert!(recent.get(&Key::address("a-1")).is_some());
-        let kept = recent.lock();
+        let kept = recent.0.lock();
         assert_eq!((kept.objects.len(), kept.order.len()), (fit + 1, fit + 1));
         assert_eq!(kept.bytes, BYTES);
     }

@@ -1,10 +1,10 @@
 //! What the last calls have told of the server.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use ipledger_core::api::Kind;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::failure::Failure;
@@ -33,11 +33,11 @@ pub(crate) struct Health {
 impl Health {
     /// Whether the server answers and lets us work; if not, what is wrong.
     pub(crate) fn check(&self) -> Result<(), String> {
-        let trouble = self.trouble.lock().unwrap_or_else(PoisonError::into_inner);
+        let trouble = self.trouble.lock();
         if let Some(reason) = &*trouble {
             return Err(format!("the API server: {reason}"));
         }
-        let denied = self.denied();
+        let denied = self.denied.lock();
         let lasting = denied.values().find(|(at, _)| at.elapsed() < REMEMBERED);
         match lasting {
             None => Ok(()),
@@ -51,7 +51,7 @@ impl Health {
             Ok(_) | Err(Failure::Refused(_)) => None,
             Err(Failure::NotDone(reason) | Failure::Unknown(reason)) => Some(reason.clone()),
         };
-        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = trouble;
+        *self.trouble.lock() = trouble;
     }
 
     /// Takes note of whether the call was one that we may make.
@@ -59,18 +59,14 @@ impl Health {
         match answer {
             Err(Failure::Refused(status)) if status.code == 403 => {
                 let said = status.message.clone();
-                self.denied().insert(right, (Instant::now(), said));
+                self.denied.lock().insert(right, (Instant::now(), said));
             }
             // It was not asked who we are, or got no answer.
             Err(Failure::NotDone(_) | Failure::Unknown(_)) => {}
             Ok(_) | Err(Failure::Refused(_)) => {
-                self.denied().remove(&right);
+                self.denied.lock().remove(&right);
             }
         }
-    }
-
-    fn denied(&self) -> MutexGuard<'_, BTreeMap<Right, (Instant, String)>> {
-        self.denied.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,11 +1,11 @@
 //! An overloaded server says for how long it wants to be left alone (429, `Retry-After`).
 
 use std::hash::{BuildHasher as _, RandomState};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use http::HeaderMap;
 use http::header::RETRY_AFTER;
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
 use crate::failure::{Failure, Status};
@@ -29,7 +29,7 @@ impl Pause {
     pub(crate) async fn wait(&self, limit: Duration) -> Result<(), Failure> {
         let (began, late) = (Instant::now(), lateness());
         loop {
-            let until = *self.until();
+            let until = *self.0.lock();
             let Some(until) = until.filter(|u| *u > Instant::now()) else {
                 return Ok(());
             };
@@ -46,13 +46,9 @@ impl Pause {
     pub(crate) fn begin(&self, length: Duration) {
         let length = length.min(LONGEST);
         tracing::warn!(pause = ?length, "the API server is overloaded and is left alone");
-        let mut until = self.until();
+        let mut until = self.0.lock();
         // An earlier answer may have asked for more.
         *until = (*until).max(Some(Instant::now() + length));
-    }
-
-    fn until(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -5,9 +5,10 @@
 //! slow reader costs no memory and is cut off only when compaction overtakes it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use ipledger_core::api::Kind;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use crate::event::Event;
@@ -88,7 +89,7 @@ impl Feed {
     /// Adds the events after revision `from` and up to `to`. If the feed is not at `from`, events of
     /// another process lie between; the file is then read instead, in order.
     pub(crate) fn append(&self, from: u64, to: u64, events: Vec<Arc<Event>>) {
-        let mut recent = self.recent();
+        let mut recent = self.recent.lock();
         if recent.tail != from {
             drop(recent);
             self.foreign.notify_one();
@@ -113,7 +114,7 @@ impl Feed {
 
     /// Moves on to a revision without its events; the watches read them from the file.
     pub(crate) fn jump(&self, to: u64) {
-        let mut recent = self.recent();
+        let mut recent = self.recent.lock();
         if to > recent.tail {
             recent.events.clear();
             recent.bytes = 0;
@@ -142,7 +143,7 @@ impl Feed {
         kind: Kind,
         max: usize,
     ) -> Option<(Vec<Arc<Event>>, u64)> {
-        let recent = self.recent();
+        let recent = self.recent.lock();
         if revision < recent.start {
             return None;
         }
@@ -158,7 +159,7 @@ impl Feed {
 
     /// Asks the watches of a kind to say that they have reached a revision, if they have not yet.
     pub(crate) fn ask(&self, kind: Kind, revision: u64) {
-        let mut recent = self.recent();
+        let mut recent = self.recent.lock();
         let asked = recent.asked.entry(kind).or_default();
         if *asked < revision {
             *asked = revision;
@@ -169,17 +170,13 @@ impl Feed {
 
     /// What [`Feed::ask`] was last told for a kind.
     pub(crate) fn asked(&self, kind: Kind) -> u64 {
-        self.recent().asked.get(&kind).copied().unwrap_or(0)
+        self.recent.lock().asked.get(&kind).copied().unwrap_or(0)
     }
 
     /// Ends every watch, and whatever else follows the feed.
     pub(crate) fn close(&self) {
         self.tail.send_modify(|tail| tail.closed = true);
         self.wake(Kind::ALL);
-    }
-
-    fn recent(&self) -> MutexGuard<'_, Recent> {
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -41,7 +41,7 @@ mod watch;
 mod writer;
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use ipledger_core::api::{Key, Kind, Object, Typed};
@@ -49,6 +49,7 @@ use ipledger_core::store::{
     Capabilities, Deletion, Filter, ListOptions, ListPage, Part, Preconditions, ReadAt, Revision,
     Store, StoreError, WatchOptions, WatchStream,
 };
+use parking_lot::Mutex;
 use sqlx::ConnectOptions as _;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -118,11 +119,7 @@ impl SqliteStore {
     pub async fn close(&self) -> Result<(), StoreError> {
         self.shared.feed.close();
         self.shared.readers.close().await;
-        let poller = self
-            .poller
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
+        let poller = self.poller.lock().take();
         if let Some(poller) = poller {
             // It fails only when the runtime ends anyway.
             let _ = poller.await;

@@ -5,9 +5,9 @@ use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Read as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use sqlx::sqlite::SqliteConnection;
 use sqlx::{ConnectOptions, Connection, Row};
 use tokio::time::Instant;
@@ -254,7 +254,7 @@ enum Content {
 /// is there is not opened here, and a new one is closed before anyone else can find it.
 fn look(path: &Path) -> Result<Content, OpenError> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
-    let _guard = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
+    let _guard = ONE_AT_A_TIME.lock();
     let fail = |e: std::io::Error| io_failure(path, &e);
     let not_a_file = |reason: String| OpenError::NotAFile {
         path: path.to_owned(),

@@ -1,9 +1,10 @@
 //! What the store, its tasks and its watches have in common, and the small reads on it.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use ipledger_core::api::{Key, Kind, Object};
 use ipledger_core::store::{ReadAt, Revision, StoreError};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::error::{closed, unavailable};
 use crate::feed::Feed;
@@ -31,7 +32,7 @@ pub(crate) async fn apart<T: Send + 'static>(
 
 impl Shared {
     pub(crate) fn stats(&self) -> MutexGuard<'_, Stats> {
-        self.stats.lock().unwrap_or_else(PoisonError::into_inner)
+        self.stats.lock()
     }
 
     pub(crate) fn fail(&self, error: &sqlx::Error) -> StoreError {

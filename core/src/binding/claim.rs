@@ -128,8 +128,8 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
     main.metadata.add_finalizer(names::CLAIM_PROTECTION);
     // An address says that it is the claim's for good once all of them are: another core may win one of them.
     let mut marks = Vec::new();
-    for (at, address) in held.iter().chain(&matched).enumerate() {
-        let is_match = at >= held.len();
+    for address in held.iter().chain(&matched) {
+        let is_match = matched.iter().any(|one| Arc::ptr_eq(one, address));
         let (taking, marking) = write_address(view, claim, address, is_match, &assignment);
         if taking.is_none() && marking.is_none() {
             prove_held(view, claim, address, assignment.past)?;
@@ -138,11 +138,11 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
         marks.extend(marking);
     }
     plan.writes.extend(marks);
-    if stamp.is_none() || plan.writes.is_empty() && desired.phase == Some(ClaimPhase::Pending) {
-        match stamp {
-            Some(driver) => main.metadata.annotate(names::PROVISIONER, driver),
-            None => drop(main.metadata.annotations.remove(names::PROVISIONER)),
-        }
+    let stamp_first = plan.writes.is_empty() && desired.phase == Some(ClaimPhase::Pending);
+    match stamp {
+        None => drop(main.metadata.annotations.remove(names::PROVISIONER)),
+        Some(driver) if stamp_first => main.metadata.annotate(names::PROVISIONER, driver),
+        Some(_) => {}
     }
     if main.metadata != claim.metadata {
         plan.writes.insert(0, Write::update(main.clone()));
@@ -155,7 +155,7 @@ fn decide(view: &ClaimView, claim: &IPAddressClaim) -> Result<Plan, Vec<Need>> {
             plan.tell(event);
         }
     }
-    if let Some(driver) = stamp.filter(|_| main.stamp() != stamp) {
+    if let Some(driver) = stamp.filter(|_| !stamp_first && claim.stamp() != stamp) {
         main.metadata.annotate(names::PROVISIONER, driver);
         plan.writes.push(Write::update(main));
     }

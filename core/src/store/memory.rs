@@ -7,11 +7,12 @@
 mod state;
 mod watch;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
 use futures::StreamExt;
+use parking_lot::Mutex;
 
 use self::state::{State, Stored};
 use self::watch::MemoryWatch;
@@ -119,27 +120,19 @@ impl MemoryStore {
     /// takes the lock again.
     fn change<T>(&self, act: impl FnOnce(&mut State) -> T) -> T {
         let (result, due) = {
-            let mut state = self.lock();
+            let mut state = self.state.lock();
             let result = act(&mut state);
             (result, state.watchers.take_due())
         };
         due.into_iter().for_each(std::task::Waker::wake);
         result
     }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        lock(&self.state)
-    }
-}
-
-fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
-    state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[async_trait]
 impl Store for MemoryStore {
     async fn get(&self, key: &Key, at: ReadAt) -> Result<Object, StoreError> {
-        let state = self.lock();
+        let state = self.state.lock();
         if let ReadAt::NotOlderThan(revision) = at {
             revision.check_reached(state.revision)?;
         }
@@ -148,7 +141,7 @@ impl Store for MemoryStore {
     }
 
     async fn list(&self, kind: Kind, options: &ListOptions) -> Result<ListPage, StoreError> {
-        self.lock().list(kind, options)
+        self.state.lock().list(kind, options)
     }
 
     async fn create(&self, object: Object) -> Result<Object, StoreError> {
@@ -207,7 +200,7 @@ impl Store for MemoryStore {
     }
 
     async fn watch(&self, kind: Kind, options: &WatchOptions) -> Result<WatchStream, StoreError> {
-        let id = self.lock().watch(kind, options)?;
+        let id = self.state.lock().watch(kind, options)?;
         let state = Arc::clone(&self.state);
         Ok(MemoryWatch { state, id }.boxed())
     }
@@ -227,7 +220,7 @@ impl Store for MemoryStore {
             durable: false,
             cheap_barrier: true,
             max_object_bytes: self.max_object_bytes,
-            history_revisions: self.lock().history,
+            history_revisions: self.state.lock().history,
             shared: false,
             leases: false,
             names_unreadable: true,

@@ -4,8 +4,8 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::AccessError;
@@ -88,7 +88,7 @@ impl Log {
     }
 
     fn append(&self, line: &str) -> io::Result<()> {
-        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = self.file.lock();
         // Somebody may have moved it away or removed it.
         let is_gone = file.0.metadata()?.nlink() == 0 || !self.path.exists();
         if file.1 > LONGEST && !is_gone {

@@ -1,9 +1,10 @@
 //! How much one user may ask at a time, so that nobody is slowed down by somebody else.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ipledger_core::api::{Role, UserSpec};
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
@@ -89,7 +90,7 @@ impl Limits {
     /// The user asks too much.
     pub(crate) async fn request(&self, bytes: u64) -> Result<Turn, TooMuch> {
         if let Some(rate) = &self.rate {
-            let mut bucket = rate.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut bucket = rate.lock();
             if !bucket.take(Instant::now()) {
                 return Err(TooMuch::Requests);
             }

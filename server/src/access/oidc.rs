@@ -1,6 +1,6 @@
 //! Bearer tokens of an OpenID issuer that the operator names.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier, KeyUtils};
@@ -8,6 +8,7 @@ use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::jwk::JwkSet;
 use jsonwebtoken::signature::{self, Verifier};
 use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, Validation};
+use parking_lot::Mutex;
 use reqwest::Url;
 use ring::signature::{self as checks, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde::Deserialize;
@@ -166,16 +167,13 @@ impl Issuer {
     }
 
     fn known(&self) -> Keys {
-        self.keys
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.keys.lock().clone()
     }
 }
 
 fn keep(keys: &Mutex<Keys>, set: Arc<JwkSet>) {
     let asked = Some(Instant::now());
-    *keys.lock().unwrap_or_else(PoisonError::into_inner) = Keys { set, asked };
+    *keys.lock() = Keys { set, asked };
 }
 
 /// The keys that an issuer signs with now.
@@ -364,7 +362,7 @@ mod tests {
         earlier.keys[0].common.key_id = Some("withdrawn".to_owned());
         keep(&issuer.keys, Arc::new(earlier));
         assert!(issuer.key("withdrawn").await.is_ok());
-        issuer.keys.lock().unwrap().asked = Instant::now().checked_sub(KEYS_LAST);
+        issuer.keys.lock().asked = Instant::now().checked_sub(KEYS_LAST);
         assert!(issuer.key("withdrawn").await.is_err());
     }
 

@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use ipledger_core::api::{Key, Kind, Object, Resource, Role, User, UserSpec};
@@ -7,6 +7,7 @@ use ipledger_core::runtime::{Change, Observer};
 use ipledger_core::store::{
     Deletion, Part, Preconditions, ReadAt, Revision, Store, StoreError, StoreExt,
 };
+use parking_lot::Mutex;
 use tokio::sync::watch as flag;
 
 use super::folder::OWNER;
@@ -78,34 +79,38 @@ struct Known {
 impl Users {
     /// Returns when the users were read: before, nobody could sign in.
     pub(crate) async fn loaded(&self) {
-        while self.known().reached.is_none() {
+        while self.0.lock().reached.is_none() {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
     }
 
     /// Whether everything up to this revision was observed.
     pub(crate) fn have_reached(&self, revision: Revision) -> bool {
-        self.known().reached >= Some(revision)
+        self.0.lock().reached >= Some(revision)
     }
 
     /// Who has this token or certificate.
     pub(crate) fn with_credential(&self, fingerprint: &str) -> Option<Arc<Account>> {
-        self.known().by_credential.get(fingerprint).cloned()
+        self.0.lock().by_credential.get(fingerprint).cloned()
     }
 
     /// Whether whoever has signed in to this account could do so again now.
     pub(crate) fn still_counts(&self, account: &Account) -> bool {
-        self.known().by_name.get(account.name()).is_some_and(|now| {
-            let mut credentials = account.user.spec.credentials.iter();
-            now.user.uid() == account.user.uid()
-                && now.is_valid()
-                && credentials.all(|old| now.user.spec.credentials.contains(old))
-        })
+        self.0
+            .lock()
+            .by_name
+            .get(account.name())
+            .is_some_and(|now| {
+                let mut credentials = account.user.spec.credentials.iter();
+                now.user.uid() == account.user.uid()
+                    && now.is_valid()
+                    && credentials.all(|old| now.user.spec.credentials.contains(old))
+            })
     }
 
     /// Whom an OpenID issuer calls this. Of two, it is neither.
     pub(crate) fn with_subject(&self, subject: &str) -> Option<Arc<Account>> {
-        let known = self.known();
+        let known = self.0.lock();
         let all = known.by_name.values();
         let mut called = all.filter(|one| one.user.spec.subject == subject && one.is_valid());
         let found = called.next().cloned();
@@ -114,13 +119,9 @@ impl Users {
 
     /// Everybody, by name.
     pub(crate) fn all(&self) -> Vec<Arc<User>> {
-        let known = self.known();
+        let known = self.0.lock();
         let all = known.by_name.values();
         all.map(|account| Arc::clone(&account.user)).collect()
-    }
-
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -130,7 +131,7 @@ impl Observer for Users {
     }
 
     fn observe(&self, changes: &[Change]) {
-        let mut known = self.known();
+        let mut known = self.0.lock();
         for change in changes.iter().filter(|c| c.key.kind == Kind::User) {
             if let Some(account) = known.by_name.remove(&change.key.name) {
                 account.ended.send_replace(true);
@@ -151,7 +152,7 @@ impl Observer for Users {
 
     fn reached(&self, kind: Kind, revision: Revision) {
         if kind == Kind::User {
-            self.known().reached = Some(revision);
+            self.0.lock().reached = Some(revision);
         }
     }
 }
@@ -238,10 +239,10 @@ pub(super) async fn let_in_owner(store: &dyn Store, folder: &Folder) -> Result<(
             }
             return Ok(());
         }
-        let mut credentials = match !is_active(&user) || folder.token_is_new {
-            true => Vec::new(),
+        let mut credentials = match is_active(&user) && !folder.token_is_new {
+            false => Vec::new(),
             // Another server of the ledger may have a folder of its own.
-            false => std::mem::take(&mut user.spec.credentials),
+            true => std::mem::take(&mut user.spec.credentials),
         };
         credentials.push(credential.clone());
         OWNER.clone_into(&mut user.metadata.name);

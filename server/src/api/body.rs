@@ -103,7 +103,7 @@ impl ObjectBody {
             .ok_or_else(|| ApiError::bad_request("the request has no body; send the object"))
     }
 
-    /// The same, as a request of our own paths.
+    /// The same, deserialized: a request to one of our own paths.
     pub(super) fn read<T: DeserializeOwned>(self) -> Result<T, ApiError> {
         serde_json::from_value(self.required()?)
             .map_err(|e| ApiError::bad_request(format!("the request cannot be read: {e}")))

@@ -229,8 +229,9 @@ pub(super) fn write(fields: &Fields) -> Value {
     // Backwards, so that the fields below a field are there before it.
     for path in fields.iter().rev() {
         match path.iter().fold(&mut root, |at, step| &mut at[step]) {
+            // "." says that the field itself is in the set, beside those below it.
             Value::Object(below) if !below.is_empty() => {
-                drop(below.insert(".".to_owned(), json!({})))
+                below.insert(".".to_owned(), json!({}));
             }
             place => *place = json!({}),
         }

@@ -194,7 +194,7 @@ fn is_empty(set: &RangeSet) -> bool {
 }
 
 fn shared(own: &RangeSet, other: Key, its: &RangeSet) -> Option<String> {
-    let range = own.intersect(its).ranges().next()?;
+    let range = its.intersect(own).ranges().next()?;
     Some(format!("{other} has {range}, too"))
 }
 

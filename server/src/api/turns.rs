@@ -1,9 +1,10 @@
 //! Writes that would race with each other take turns within one server.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use ipledger_core::api::Key;
+use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
 
 /// What a write reads first, and relies on. A request that needs several takes them in this order.
@@ -41,7 +42,7 @@ impl<K, V> Default for InUse<K, V> {
 impl<K: Ord, V: Default> InUse<K, V> {
     /// The one that others hold for this key, or a new one.
     pub(super) fn get(&self, key: K) -> Arc<V> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         // Forgets those that nobody holds.
         all.retain(|_, value| Arc::strong_count(value) > 1);
         Arc::clone(all.entry(key).or_default())

@@ -151,7 +151,7 @@ impl Client {
         scope: &Scope,
     ) -> Result<Vec<Resource<S>>, ClientError> {
         let items = self.list(S::KIND, scope).await?.items;
-        items.iter().map(|object| self.typed(object)).collect()
+        items.into_iter().map(|one| self.typed(&one)).collect()
     }
 
     /// All addresses of a class; those that cannot be read are left out.
@@ -216,11 +216,13 @@ impl Client {
         object: &Object,
         dry_run: bool,
     ) -> Result<Object, ClientError> {
-        let request = self
+        let mut request = self
             .request(Method::PATCH, self.object_url(&object.key()))
             .header(CONTENT_TYPE, "application/apply-patch+yaml")
-            .query(&[("fieldManager", OWN_MANAGER), ("force", "true")])
-            .query(dry_run.then_some(("dryRun", "All")).as_slice());
+            .query(&[("fieldManager", OWN_MANAGER), ("force", "true")]);
+        if dry_run {
+            request = request.query(&[("dryRun", "All")]);
+        }
         self.write(request, object).await
     }
 

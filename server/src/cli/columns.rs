@@ -55,7 +55,7 @@ fn tone(column: &str, text: &str) -> Tone {
     }
 }
 
-/// The order of rows: addresses by number, everything else by namespace and name.
+/// The order of rows: objects with an IP first and by number, everything else by namespace and name.
 pub(crate) fn order(object: &Object) -> (bool, Option<Ip>, Key) {
     let spec = object.fields.get("spec");
     let spec = spec.filter(|_| object.kind == Kind::IPAddress);

@@ -164,10 +164,12 @@ fn lines(objects: &[Object]) -> impl Iterator<Item = String> {
 
 /// Writes a new file, for this user only.
 fn write(path: &Path, lines: impl IntoIterator<Item = String>) -> Result<(), CliError> {
-    let written = private_file(path).and_then(|file| {
+    let file = private_file(path).map_err(|e| CopyError::of_target(path, &e))?;
+    let written = write_to(file, lines);
+    if written.is_err() {
         // A part would be refused by an import anyway.
-        write_to(file, lines).inspect_err(|_| drop(std::fs::remove_file(path)))
-    });
+        let _ = std::fs::remove_file(path);
+    }
     Ok(written.map_err(|e| CopyError::of_target(path, &e))?)
 }
 

@@ -4,7 +4,7 @@ use std::fs::{DirBuilder, File, Metadata};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// A folder that has this file was locked by its process, and is so until that ends.
+/// A folder that has this file is locked for as long as its process runs.
 const LOCKED: &str = "locked";
 
 /// Creates a file that is not there yet.
@@ -47,7 +47,10 @@ impl Folder {
         let (user, start) = (own.metadata()?.uid(), format!("ipledger-{purpose}-"));
         for entry in std::fs::read_dir(parent).into_iter().flatten().flatten() {
             let is_mine = |it: Metadata| it.is_dir() && it.uid() == user;
-            if entry.file_name().to_string_lossy().starts_with(&start)
+            // A folder that the user has renamed is to be kept.
+            let name = entry.file_name();
+            let id = name.to_str().and_then(|name| name.strip_prefix(&start));
+            if id.is_some_and(|id| uuid::Uuid::parse_str(id).is_ok())
                 && entry.metadata().is_ok_and(is_mine)
                 && entry.path().join(LOCKED).exists()
                 && File::open(entry.path()).is_ok_and(|other| other.try_lock().is_ok())
@@ -86,8 +89,10 @@ mod tests {
         let running = Folder::tidying(parent.path(), "bench").unwrap();
         let starting = Folder::within(parent.path(), "bench").unwrap();
         // As a process leaves them that is killed: marked, and locked no longer.
-        let [killed, other] = ["ipledger-bench-1", "ipledger-edit-1"].map(|name| {
-            let path = parent.path().join(name);
+        let id = uuid::Uuid::new_v4();
+        let names = [&format!("bench-{id}"), &format!("edit-{id}"), "bench-crash"];
+        let [killed, other, renamed] = names.map(|name| {
+            let path = parent.path().join(format!("ipledger-{name}"));
             std::fs::create_dir(&path).unwrap();
             File::create(path.join(LOCKED)).unwrap();
             path
@@ -95,7 +100,7 @@ mod tests {
         let next = Folder::tidying(parent.path(), "bench").unwrap();
         assert!(!killed.exists());
         assert!(running.path().join(LOCKED).exists());
-        for kept in [starting.path(), next.path(), &other] {
+        for kept in [starting.path(), next.path(), &other, &renamed] {
             assert!(kept.exists(), "{}", kept.display());
         }
     }

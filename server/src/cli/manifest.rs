@@ -211,7 +211,8 @@ impl<'a> Reader<'a> {
             Err(errors) => {
                 let label = label(&node, self.namespace);
                 let at = |e| ManifestError::at(file, &node, label.clone(), e);
-                return self.found.extend(errors.iter().map(at).map(Err));
+                self.found.extend(errors.iter().map(at).map(Err));
+                return;
             }
         };
         let errors = if let Some(first) = self.seen.get(&object.key()) {

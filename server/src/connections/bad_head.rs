@@ -65,7 +65,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Explained<S> {
     }
 }
 
-/// The first line of an answer, if it is one of those refusals. Those of the API have a content type.
+/// The first line of an answer, if it is one of those refusals. Those of the API have a content type, because each
+/// is an `ApiError`.
 fn refusal(head: &[u8]) -> Option<&'static str> {
     let mut lines = [TOO_LONG, MALFORMED].into_iter();
     let line = lines.find(|line| head.starts_with(line.as_bytes()))?;

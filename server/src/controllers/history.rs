@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -9,6 +9,7 @@ use ipledger_core::runtime::{Change, Clock, ControllerError, Observer};
 use ipledger_core::store::{
     ListOptions, Part, Preconditions, ReadAt, Revision, Store, StoreError, StoreExt,
 };
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::{Component, Working};
@@ -60,10 +61,6 @@ struct Seen {
 }
 
 impl History {
-    fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Ends only between two writes. One that is dropped may still land, and make the last write fail or repeat it.
     async fn write(&self, mut stopped: BoxFuture<'_, ()>) {
         let mut reached = None;
@@ -97,7 +94,7 @@ impl History {
 
     /// Writes what was seen. `reached` is up to when everything was written before this process began.
     async fn add(&self, reached: &mut Option<Timestamp>) -> Result<(), StoreError> {
-        if self.seen().listed.len() < self.kinds().len() {
+        if self.seen.lock().listed.len() < self.kinds().len() {
             // What is yet to come would count as written.
             return Ok(());
         }
@@ -106,7 +103,7 @@ impl History {
         let mut record = found.await?.unwrap_or_default();
         let before = *reached.get_or_insert(record.spec.reached);
         let (count, mut events) = {
-            let mut seen = self.seen();
+            let mut seen = self.seen.lock();
             let mut at_start = std::mem::take(&mut seen.at_start);
             // Times are in seconds, so that the last ones may be written already.
             let is_written = |event: &HolderEvent| {
@@ -139,7 +136,7 @@ impl History {
             "" => self.store.create(object).await?,
             _ => self.store.update(object, Part::Main).await?,
         };
-        self.seen().events.drain(..count);
+        self.seen.lock().events.drain(..count);
         Ok(())
     }
 
@@ -201,7 +198,7 @@ impl Observer for History {
             return;
         }
         let now = self.clock.now();
-        let mut seen = self.seen();
+        let mut seen = self.seen.lock();
         for change in changes {
             let events = events(change, now);
             match seen.listed.contains(&change.key.kind) {
@@ -215,7 +212,7 @@ impl Observer for History {
     }
 
     fn reached(&self, kind: Kind, _: Revision) {
-        let mut seen = self.seen();
+        let mut seen = self.seen.lock();
         if !seen.listed.contains(&kind) {
             seen.listed.push(kind);
             self.news.notify_one();
@@ -287,7 +284,7 @@ mod tests {
             let history = history(store.unwrap());
             let now = history.clock.now().unix();
             let events = ["10.0.0.1", "10.0.0.2"].map(|ip| event(now, ip, "web", false));
-            history.seen().events.push(events[0].clone());
+            history.seen.lock().events.push(events[0].clone());
             for kind in history.kinds() {
                 history.reached(*kind, Revision(1));
             }
@@ -301,7 +298,7 @@ mod tests {
                 });
                 // There may be fewer steps.
                 let _ = tokio::time::timeout(2 * TOGETHER, reached).await;
-                history.seen().events.push(events[1].clone());
+                history.seen.lock().events.push(events[1].clone());
             };
             history.clone().run(stopped.boxed()).await.unwrap();
             let pieces = history.store.list_all::<IPHistorySpec>().await.unwrap();

@@ -1,11 +1,12 @@
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use ipledger_core::api::{Key, Kind, Namespace, NamespaceSpec};
 use ipledger_core::runtime::{Change, Next, Pass, Reconciler};
 use ipledger_core::store::{ListOptions, Part, Preconditions, ReadAt, Store, StoreError, StoreExt};
+use parking_lot::Mutex;
 
 use super::Component;
 
@@ -39,10 +40,6 @@ struct Namespaces {
 }
 
 impl Namespaces {
-    fn left(&self) -> MutexGuard<'_, BTreeSet<Key>> {
-        self.left.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     async fn look_after(&self, key: &Key) -> Result<Next, StoreError> {
         let found = self.store.find::<NamespaceSpec>(key, ReadAt::Latest);
         let Some(mut namespace) = found.await? else {
@@ -125,10 +122,10 @@ impl Reconciler for Namespaces {
         });
         let key = change.key.clone();
         if is_done {
-            self.left().remove(&key);
+            self.left.lock().remove(&key);
             return Vec::new();
         }
-        self.left().insert(key.clone());
+        self.left.lock().insert(key.clone());
         vec![key]
     }
 
@@ -145,6 +142,6 @@ impl Reconciler for Namespaces {
     }
 
     fn all_keys(&self) -> Vec<Key> {
-        self.left().iter().cloned().collect()
+        self.left.lock().iter().cloned().collect()
     }
 }

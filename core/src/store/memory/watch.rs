@@ -1,11 +1,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use futures::Stream;
+use parking_lot::Mutex;
 
-use super::lock;
 use super::state::{After, Change, State, Stored};
 use crate::api::{Key, Kind};
 use crate::store::{Filter, Revision, StoreError, WatchEvent};
@@ -183,7 +183,7 @@ impl Stream for MemoryWatch {
     type Item = Result<WatchEvent, StoreError>;
 
     fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let Some(watcher) = state.watchers.open.get_mut(&self.id) else {
             return Poll::Ready(None);
         };
@@ -201,7 +201,7 @@ impl Stream for MemoryWatch {
 
 impl Drop for MemoryWatch {
     fn drop(&mut self) {
-        let closed = lock(&self.state).watchers.open.remove(&self.id);
+        let closed = self.state.lock().watchers.open.remove(&self.id);
         drop(closed);
     }
 }

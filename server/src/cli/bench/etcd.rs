@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use etcd_client::{Client, Compare, CompareOp, Txn, TxnOp};
 use ipledger_core::store::Store;
 use ipledger_store_etcd::{EtcdStore, Options};
+use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::subject::{Probe, Row, Subject};
@@ -57,19 +58,11 @@ struct Bare {
     revisions: Mutex<HashMap<String, i64>>,
 }
 
-impl Bare {
-    fn revisions(&self) -> MutexGuard<'_, HashMap<String, i64>> {
-        self.revisions
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 #[async_trait]
 impl Probe for Bare {
     /// The store's transaction: put if the key is at this revision, else read it.
     async fn write(&self, row: Row) -> Result<(), CliError> {
-        let expected = self.revisions().get(&row.name).copied().unwrap_or(0);
+        let expected = self.revisions.lock().get(&row.name).copied().unwrap_or(0);
         let key = format!("{}{}", self.folder, row.name);
         let txn = Txn::new()
             .when([Compare::mod_revision(
@@ -84,7 +77,7 @@ impl Probe for Bare {
             return Err(failed("a key was written by somebody else"));
         }
         let revision = answer.header().map_or(0, |h| h.revision());
-        self.revisions().insert(row.name, revision);
+        self.revisions.lock().insert(row.name, revision);
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 //! same rows cost without the store.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, TryFutureExt};
@@ -11,6 +11,7 @@ use ipledger_core::net::{Family, Ip};
 use ipledger_core::store::{
     Part, Revision, Store, StoreError, WatchEvent, WatchFrom, WatchOptions,
 };
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Map, json};
 use tokio::time::{Instant, timeout};
 
@@ -183,10 +184,10 @@ async fn events(ledger: &Arc<Ledger>, writers: usize, count: usize) -> Result<Ev
         }
         Ok::<_, StoreError>(seen)
     });
-    lock(&ledger.answered).clear();
+    ledger.answered.lock().clear();
     each(ledger, writers, count, Ledger::update).await?;
     let seen = reader.await.map_err(std::io::Error::other)??;
-    let answered = std::mem::take(&mut *lock(&ledger.answered));
+    let answered = std::mem::take(&mut *ledger.answered.lock());
     let lost =
         |revision| CliError::TimeOut(format!("the watch has not heard of revision {revision}"));
     let mut events = Events::default();
@@ -218,7 +219,7 @@ struct Answer {
 
 impl Ledger {
     fn slot(&self, n: usize) -> Result<MutexGuard<'_, Option<Object>>, CliError> {
-        let slot = self.objects.get(n).map(lock);
+        let slot = self.objects.get(n).map(Mutex::lock);
         slot.ok_or_else(|| CliError::Usage(format!("there is no object {n}")))
     }
 
@@ -237,15 +238,11 @@ impl Ledger {
         let stored = self.store.update(next, Part::Main).await?;
         if let Some(revision) = stored.revision() {
             let at = Instant::now();
-            lock(&self.answered).push(Answer { revision, sent, at });
+            self.answered.lock().push(Answer { revision, sent, at });
         }
         *self.slot(n)? = Some(stored);
         Ok(())
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The same rows without a store.

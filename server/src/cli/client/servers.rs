@@ -2,8 +2,9 @@
 //! hangs still accepts connections.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, Request, Response};
 
@@ -20,11 +21,11 @@ impl Servers {
     ) -> reqwest::Result<Response> {
         let mut tried = 0;
         while let Some(copy) = request.try_clone() {
-            let first = self.order().first().copied();
+            let first = self.0.lock().first().copied();
             tried += 1;
             match http.execute(copy).await {
-                Err(e) if e.is_connect() && e.is_timeout() && tried < self.order().len() => {
-                    let mut order = self.order();
+                Err(e) if e.is_connect() && e.is_timeout() && tried < self.0.lock().len() => {
+                    let mut order = self.0.lock();
                     let hung = first.or(order.first().copied());
                     order.sort_by_key(|address| Some(*address) == hung);
                 }
@@ -33,10 +34,6 @@ impl Servers {
         }
         http.execute(request).await
     }
-
-    fn order(&self) -> MutexGuard<'_, Vec<SocketAddr>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Resolve for Servers {
@@ -44,7 +41,7 @@ impl Resolve for Servers {
         let servers = self.clone();
         Box::pin(async move {
             let mut found = Vec::from_iter(tokio::net::lookup_host((name.as_str(), 0)).await?);
-            let mut order = servers.order();
+            let mut order = servers.0.lock();
             found.sort_by_key(|address| order.iter().position(|known| known == address));
             order.clone_from(&found);
             Ok(Box::new(found.into_iter()) as Addrs)

@@ -1,7 +1,8 @@
 //! The `Warning` headers of answers.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use reqwest::header::{HeaderMap, WARNING};
 
 /// Warnings that nobody has shown yet; clones share them.
@@ -11,7 +12,7 @@ pub(super) struct Warnings(Arc<Mutex<Vec<String>>>);
 impl Warnings {
     /// Adds those of an answer that are not there yet.
     pub(super) fn add(&self, headers: &HeaderMap) {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.0.lock();
         for value in headers.get_all(WARNING) {
             if let Some(text) = value.to_str().ok().and_then(text_of)
                 && !kept.contains(&text)
@@ -22,7 +23,7 @@ impl Warnings {
     }
 
     pub(super) fn take(&self) -> Vec<String> {
-        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.0.lock())
     }
 }
 

@@ -1,6 +1,5 @@
 //! EC2's Query API: a signed form is sent, and XML comes back.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use aws_config::{BehaviorVersion, Region};
@@ -11,6 +10,7 @@ use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, si
 use aws_sigv4::sign::v4::SigningParams;
 use aws_smithy_http_client::tls::{self, rustls_provider::CryptoMode};
 use ipledger_drivers::provider::{Failure, ProviderError};
+use parking_lot::Mutex;
 use reqwest::{Client, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -95,7 +95,7 @@ impl Endpoint {
         if !status.is_success() {
             let error = refusal(&what, status, &text);
             if error.failure == Failure::Denied {
-                *self.cached() = None;
+                *self.credentials.lock() = None;
             }
             return Err(error);
         }
@@ -106,19 +106,13 @@ impl Endpoint {
         quick_xml::de::from_str(&text).map_err(|e| unreadable(&what, e))
     }
 
-    fn cached(&self) -> MutexGuard<'_, Option<Credentials>> {
-        self.credentials
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
     async fn credentials(&self) -> Result<Credentials, ProviderError> {
         let lasting = |time: Duration| {
             let lasts = |kept: &Credentials| {
                 kept.expiry()
                     .is_none_or(|end| SystemTime::now() + time < end)
             };
-            self.cached().clone().filter(lasts)
+            self.credentials.lock().clone().filter(lasts)
         };
         if let Some(kept) = lasting(RENEWAL) {
             return Ok(kept);
@@ -126,7 +120,7 @@ impl Endpoint {
         let answer = tokio::time::timeout(TIMEOUT, self.source.provide_credentials()).await;
         let error =
             match answer.unwrap_or_else(|_| Err(CredentialsError::provider_timed_out(TIMEOUT))) {
-                Ok(fresh) => return Ok(self.cached().insert(fresh).clone()),
+                Ok(fresh) => return Ok(self.credentials.lock().insert(fresh).clone()),
                 Err(error) => error,
             };
         tracing::warn!("no new credentials for AWS: {}", innermost(&error));
@@ -134,7 +128,9 @@ impl Endpoint {
             return Ok(kept);
         }
         // A source that has given credentials before is not missing, whatever the error says.
-        if self.cached().is_some() || matches!(error, CredentialsError::ProviderTimedOut(_)) {
+        if self.credentials.lock().is_some()
+            || matches!(error, CredentialsError::ProviderTimedOut(_))
+        {
             return Err(Failure::Unavailable.because(
                 "the source of ipledger's credentials for AWS gives none at the moment; it is asked again",
             ));
