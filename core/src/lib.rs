@@ -15,7 +15,7 @@
 //! | question | file |
 //! |---|---|
 //! | which fields, defaults, limits and `kubectl get` columns has a kind? | `api/kinds/`, one file each; `mod.rs` says how one is added |
-//! | who may write which field on Kubernetes? | `api/kinds/*/owners.rs`; `ipledger serve` protects holders in `server/src/api/held.rs` |
+//! | who may write which field? | `api/kinds/*/owners.rs`; `ipledger serve` also protects holders in `server/src/api/held.rs` |
 //! | who wakes a waiting claim? | `binding/cache/mod.rs`; for ranges `drivers/src/range/ledger.rs` |
 //! | which class does a claim get, and which is the default? | `binding/class.rs` |
 //! | who gets a free address first? | `allot/mod.rs` |
@@ -31,7 +31,8 @@
 //! | what does the collector take back, and when? | the table in `gc/mod.rs` |
 //! | what if the store refuses a write for good? | `binding/cache/mod.rs`, `refused` |
 //! | what is proven before an address is reclaimed? | `runtime/plan.rs`, `Need` |
-//! | how is a controller added? | `runtime/object_planner.rs`, and a file and a place in the list of `server/src/controllers.rs` |
+//! | how is a controller added? | `runtime/object_planner.rs`, and a file and a place in the list `ALL` of `server/src/controllers.rs` |
+//! | which controllers does a pod on Kubernetes run? | the list of its command in `server/src/cli/mod.rs` |
 
 pub mod allot;
 pub mod api;

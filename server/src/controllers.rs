@@ -47,7 +47,8 @@ pub use {
     range_driver::RANGE_DRIVER,
 };
 
-/// A controller of this program. Each has its own file, and a place in the list `ALL`.
+/// A controller of this program. Each has its own file. `serve` runs those in the list `ALL`; on Kubernetes each
+/// command has its own list, in `cli/mod.rs`.
 #[derive(Clone, Copy)]
 pub struct Component {
     /// Its name in logs and metrics.

@@ -1,5 +1,6 @@
 //! Who gets which free address: one plain value, for addresses that were made by hand and for those
-//! that a driver carves out of ranges. Which one it is of several, each [`Supply`] chooses.
+//! that a driver carves out of ranges. Each [`Supply`] chooses one of several: the object with the smallest name
+//! (`binding/cache/free.rs`), or in a range as the class says (`drivers/src/range/decide.rs`).
 //!
 //! It is told what each claim asks for ([`Allotment::ask`]) and what becomes of addresses
 //! ([`freed`](Allotment::freed), [`taken`](Allotment::taken)). [`settle`](Allotment::settle) then gives

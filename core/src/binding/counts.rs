@@ -1,5 +1,5 @@
-//! Which address counts for each family that a claim asks for (rules never-renumbered, one-address-a-family,
-//! extras-are-parked).
+//! Which address counts for each family that a claim asks for, and when the claim is `Lost` (rules never-renumbered,
+//! one-address-a-family, extras-are-parked).
 
 use std::cmp::Reverse;
 use std::sync::Arc;

@@ -1,5 +1,6 @@
 //! What the binding core knows: the last seen objects and the indexes over them, kept
 //! incrementally. Nothing here is authoritative; it can be thrown away and observed again.
+//! [`Cache::observe`] names the claims that a change wakes.
 
 mod concerned;
 mod free;
