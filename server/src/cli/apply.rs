@@ -42,7 +42,7 @@ pub(super) async fn run(
     checked.and(applied)
 }
 
-/// Applies documents in order, claims and Services last, and warns of classes that their drivers will refuse. When the server
+/// Applies documents in the order of their [`turn`], and warns of classes that their drivers will refuse. When the server
 /// cannot be reached or refuses the caller, what was not begun yet is reported as not tried.
 ///
 /// # Errors
@@ -56,9 +56,8 @@ pub(crate) async fn apply_all(
 ) -> Result<(), CliError> {
     let mut failures = Failures::default();
     let hopeless = &AtomicBool::new(false);
-    // A claim that came first could get an address that a later document records as taken.
     let mut documents: Vec<&Document> = documents.iter().collect();
-    documents.sort_by_key(|d| matches!(d.object.kind, Kind::IPAddressClaim | Kind::Service));
+    documents.sort_by_key(|document| turn(&document.object));
     // Objects of one kind do not lean on each other; those of another may.
     for run in documents.chunk_by(|a, b| a.object.kind == b.object.kind) {
         let mut results = stream::iter(run.iter().copied())
@@ -91,6 +90,19 @@ pub(crate) async fn apply_all(
         }
     }
     failures.end(terminal)
+}
+
+/// When an object is applied, earliest first. An address that a document records as taken must not be on offer before that:
+/// neither to a new claim, nor, through a new range, to one that waits already.
+fn turn(object: &Object) -> u8 {
+    let spec = object.fields.get("spec");
+    let has = |field| spec.is_some_and(|spec| !spec[field].is_null());
+    match object.kind {
+        Kind::IPReservation => 0,
+        Kind::IPAddress if has("inUseBy") || has("claimRef") => 1,
+        Kind::IPAddressClaim | Kind::Service => 3,
+        _ => 2,
+    }
 }
 
 /// Whether what stopped one object will stop the others, too.
