@@ -331,3 +331,52 @@ fn a_claim_can_be_repeated_after_its_class_is_deleted() {
     assert_eq!(ledger.prints("claim web --class pool --wait"), first);
     assert_eq!(ledger.run("claim other --class pool").code, Some(3));
 }
+
+#[test]
+fn a_file_that_widens_a_class_gives_no_waiting_claim_what_it_records_as_in_use() {
+    let ledger = Ledger::new();
+    ledger.create("ipaddressclasses", &class("lab", &["10.0.0.1"], "Delete"));
+    ledger.prints("claim first --class lab --wait");
+    ledger.prints("claim waits --class lab");
+    let wider = class("lab", &["10.0.0.1-10.0.0.99"], "Delete");
+    let printers = (2..=80).rev().map(|n| {
+        json!({"apiVersion": wider["apiVersion"], "kind": "IPAddress", "metadata": {"name": format!("ip-10-0-0-{n}")},
+            "spec": {"address": format!("10.0.0.{n}"), "className": "lab", "inUseBy": "a printer"}})
+    });
+    let documents = [wider.clone()].into_iter().chain(printers);
+    let text: String = documents.map(|one| format!("---\n{one}\n")).collect();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    ledger.prints(&format!("apply -f {}", file.path().display()));
+    assert_eq!(
+        ledger.prints("claim waits --class lab --wait"),
+        "10.0.0.81\n"
+    );
+}
+
+#[test]
+fn the_events_of_a_claim_are_listed_in_the_order_in_which_they_happened() {
+    let ledger = Ledger::new();
+    // Their names are hashes, so some of these would be in order by chance.
+    for n in 0..8 {
+        ledger.prints(&format!("claim c{n} --class pool --wait"));
+    }
+    for n in 0..8 {
+        ledger.prints(&format!("claim late{n} --class pool"));
+        ledger.prints(&format!("release c{n}"));
+        let described = || ledger.prints(&format!("describe claim late{n}"));
+        let events = || {
+            described()
+                .split_once("Events:")
+                .unwrap_or_default()
+                .1
+                .to_owned()
+        };
+        wait_for("it is told", || events().contains("Bound"));
+        let events = events();
+        assert!(
+            events.find("PoolExhausted") < events.find("Bound"),
+            "{events}"
+        );
+    }
+}

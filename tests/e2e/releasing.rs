@@ -222,3 +222,15 @@ fn a_claim_that_is_released_and_created_again_takes_no_address_from_its_service(
     ledger.server.wait_until_at_rest().unwrap();
     assert!(is_served());
 }
+
+#[test]
+fn what_an_earlier_claim_of_the_name_has_retained_is_not_released_with_a_later_one() {
+    let ledger = Ledger::new();
+    ledger.prints("claim web --class kept --wait");
+    ledger.prints("delete claim web --wait");
+    ledger.prints("claim web --class kept --wait");
+    let released = ledger.prints("release web");
+    assert!(!released.contains("198.51.100.0"), "{released}");
+    let next = ledger.prints("claim other --class kept --wait");
+    assert_eq!(next, "198.51.100.1\n");
+}

@@ -12,11 +12,11 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use ipledger_core::api::{IPAddress, Key, Kind, Object, Resource, ResourceSpec};
-use ipledger_core::store::Preconditions;
+use ipledger_core::store::{Preconditions, Revision};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{ClientBuilder, Method, RequestBuilder, Response, Url};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 pub(crate) use error::{ClientError, Status};
@@ -280,7 +280,11 @@ impl Client {
         let request = self.request(Method::GET, url);
         let list = self.answer(request.query(&[("fieldSelector", selector)]));
         let list = list.await.unwrap_or_default();
-        list["items"].as_array().cloned().unwrap_or_default()
+        let mut events = list["items"].as_array().cloned().unwrap_or_default();
+        // Their times have whole seconds only.
+        events
+            .sort_by_key(|event| Revision::deserialize(&event["metadata"]["resourceVersion"]).ok());
+        events
     }
 
     /// A request for something that is no object.

@@ -108,8 +108,15 @@ impl Release<'_> {
         // By their IPs, and each once.
         let mut left: BTreeSet<(Option<Ip>, String)> = BTreeSet::new();
         let named = |address: IPAddress| (address.ip(), address.metadata.name);
-        left.extend(self.client.addresses_of(key).await?.into_iter().map(named));
-        if let Some(claim) = self.client.find(key).await? {
+        let mut before = self.client.addresses_of(key).await?;
+        let claim = self.client.find(key).await?;
+        if let Some(claim) = &claim {
+            // What an earlier claim of this name has left is kept on purpose.
+            let own = ["", &claim.metadata.uid];
+            before.retain(|a| a.spec.claim_ref.iter().any(|r| own.contains(&&*r.uid)));
+        }
+        left.extend(before.into_iter().map(named));
+        if let Some(claim) = claim {
             let uid = claim.metadata.uid;
             self.delete(key, &uid).await?;
             terminal.tell(key, "is deleted");
