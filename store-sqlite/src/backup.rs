@@ -141,16 +141,7 @@ struct Partial(PathBuf);
 
 async fn copy(from: &Path, to: &Path, options: &Options) -> Result<(Partial, Copied), CopyError> {
     refuse_existing(to)?;
-    let name = to.to_string_lossy();
-    let owners = ["-wal", "-shm", "-journal"].map(|suffix| name.strip_suffix(suffix));
-    if let Some(owner) = owners
-        .into_iter()
-        .flatten()
-        .find(|it| Path::new(it).is_file())
-    {
-        let (path, owner) = (to.to_owned(), owner.into());
-        return Err(CopyError::NameOfLog { path, owner });
-    }
+    refuse_name_of_log(to)?;
     let mut source = open_source(from, options).await?;
     let partial = Partial::create(to)?;
     let copied = fill(&mut source, &partial, options).await;
@@ -172,6 +163,21 @@ async fn copy(from: &Path, to: &Path, options: &Options) -> Result<(Partial, Cop
         },
     })?;
     Ok((partial, copied))
+}
+
+/// Checks the name of a new file that may lie beside a ledger.
+///
+/// # Errors
+/// [`CopyError::NameOfLog`].
+pub fn refuse_name_of_log(to: &Path) -> Result<(), CopyError> {
+    let name = to.to_string_lossy();
+    let owners = ["-wal", "-shm", "-journal"].map(|suffix| name.strip_suffix(suffix));
+    let mut owners = owners.into_iter().flatten().map(PathBuf::from);
+    let path = to.to_owned();
+    match owners.find(|owner| owner.is_file()) {
+        Some(owner) => Err(CopyError::NameOfLog { path, owner }),
+        None => Ok(()),
+    }
 }
 
 /// Neither the copy may be there, nor the log of another ledger of that name: SQLite would take it for

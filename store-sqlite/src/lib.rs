@@ -62,7 +62,7 @@ use crate::session::Session;
 use crate::shared::{Shared, apart};
 use crate::writer::{Command, Reply, Writer};
 
-pub use backup::{Copied, CopyError, backup, restore};
+pub use backup::{Copied, CopyError, backup, refuse_name_of_log, restore};
 pub use open::OpenError;
 pub use options::{Options, Stats};
 

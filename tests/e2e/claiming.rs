@@ -380,3 +380,25 @@ fn the_events_of_a_claim_are_listed_in_the_order_in_which_they_happened() {
         );
     }
 }
+
+#[test]
+fn one_file_shrinks_a_class_within_a_pool_and_then_its_reservation() {
+    let ledger = Ledger::new();
+    let ipam = |kind: &str, spec: serde_json::Value| json!({"apiVersion": "ipam.local.sdn.cozystack.io/v1alpha1", "kind": kind, "metadata": {"name": "lab"}, "spec": spec});
+    let reservation = |range| ipam("IPReservation", json!({"addresses": [range]}));
+    let lab = |range| class("lab", &[range], "Delete");
+    let pool = ipam("IPPool", json!({"cidr": "10.0.0.0/24"}));
+    let (wide, narrow) = ("10.0.0.0/28", "10.0.0.0/29");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for documents in [
+        vec![pool, reservation(wide), lab(wide)],
+        vec![lab(narrow), reservation(narrow)],
+    ] {
+        let text: String = documents
+            .iter()
+            .map(|one| format!("---\n{one}\n"))
+            .collect();
+        std::fs::write(&file, text).unwrap();
+        ledger.prints(&format!("apply -f {}", file.path().display()));
+    }
+}

@@ -42,7 +42,7 @@ pub(super) async fn run(
     checked.and(applied)
 }
 
-/// Applies documents in the order of their [`turn`], and warns of classes that their drivers will refuse. When the server
+/// Applies documents in order, addresses first and claims and Services last, and warns of classes that their drivers will refuse. When the server
 /// cannot be reached or refuses the caller, what was not begun yet is reported as not tried.
 ///
 /// # Errors
@@ -56,8 +56,7 @@ pub(crate) async fn apply_all(
 ) -> Result<(), CliError> {
     let mut failures = Failures::default();
     let hopeless = &AtomicBool::new(false);
-    let mut documents: Vec<&Document> = documents.iter().collect();
-    documents.sort_by_key(|document| turn(&document.object));
+    let documents = in_order(documents);
     // Objects of one kind do not lean on each other; those of another may.
     for run in documents.chunk_by(|a, b| a.object.kind == b.object.kind) {
         let mut results = stream::iter(run.iter().copied())
@@ -92,17 +91,19 @@ pub(crate) async fn apply_all(
     failures.end(terminal)
 }
 
-/// When an object is applied, earliest first. An address that a document records as taken must not be on offer before that:
-/// neither to a new claim, nor, through a new range, to one that waits already.
-fn turn(object: &Object) -> u8 {
-    let spec = object.fields.get("spec");
-    let has = |field| spec.is_some_and(|spec| !spec[field].is_null());
-    match object.kind {
-        Kind::IPReservation => 0,
-        Kind::IPAddress if has("inUseBy") || has("claimRef") => 1,
+/// The order in which documents are applied. Addresses come before classes and claims, or a claim could get one from a new
+/// range before its document is there.
+fn in_order(documents: &[Document]) -> Vec<&Document> {
+    let has_addresses = documents.iter().any(|d| d.object.kind == Kind::IPAddress);
+    let mut documents: Vec<&Document> = documents.iter().collect();
+    documents.sort_by_key(|document| match document.object.kind {
+        // An address within a pool needs its reservation. Otherwise one may have to follow a class that shrinks.
+        Kind::IPReservation if has_addresses => 0,
+        Kind::IPAddress => 1,
         Kind::IPAddressClaim | Kind::Service => 3,
         _ => 2,
-    }
+    });
+    documents
 }
 
 /// Whether what stopped one object will stop the others, too.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use ipledger_core::api::{GROUP, Kind, Object};
 use ipledger_core::store::{Store, StoreExt};
-use ipledger_store_sqlite::{CopyError, Options, backup};
+use ipledger_store_sqlite::{CopyError, Options, backup, refuse_name_of_log};
 use serde::{Deserialize, Serialize};
 
 use super::args::ExportAs;
@@ -164,6 +164,7 @@ fn lines(objects: &[Object]) -> impl Iterator<Item = String> {
 
 /// Writes a new file, for this user only.
 fn write(path: &Path, lines: impl IntoIterator<Item = String>) -> Result<(), CliError> {
+    refuse_name_of_log(path)?;
     let file = private_file(path).map_err(|e| CopyError::of_target(path, &e))?;
     let written = write_to(file, lines);
     if written.is_err() {
